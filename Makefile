@@ -18,7 +18,7 @@ PACKED_INDEX ?= yes
 WHEEL_BUILD ?=
 
 BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev libpq-dev libjemalloc-dev pkg-config git
-TEST_PACKAGES := zip xz-utils openssl curl python3 python3-venv jq sqlite3 gcc
+TEST_PACKAGES := zip xz-utils openssl curl python3 python3-venv jq sqlite3 gcc fish iproute2
 LINT_PACKAGES := git python3 flake8 mypy shellcheck cppcheck eslint node-typescript
 BENCH_PACKAGES := postgresql etcd-server etcd-client golang-go golang-etcd-server-dev
 # For network partitions in the kernel, which only root can create.
@@ -32,7 +32,7 @@ checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found
 # Python that imports packages of the virtual environment, and Python tests without type annotations.
 WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/% examples/%
 UNTYPED := Tests/Integration/Runners/% Tests/Integration/Manual/% Tests/Integration/Comparison/% \
-    Tests/Integration/CommandLine/members.py
+    Tests/Integration/CommandLine/members.py Tests/Integration/Defaults/%
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme

@@ -33,6 +33,8 @@ let support: [Target] = [
     .target(name: "CAffinity", path: "Sources/Support/CAffinity"),
     .target(name: "CAllocator", path: "Sources/Support/CAllocator"),
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
+    .target(name: "CSocketOwner", path: "Sources/Support/CSocketOwner"),
+    .target(name: "SocketOwner", dependencies: ["CSocketOwner", nioCore], path: "Sources/Support/SocketOwner"),
     .target(name: "Version", path: "Sources/Support/Version"),
     .target(name: "Randomness", path: "Sources/Support/Randomness"),
     .target(name: "Retry", path: "Sources/Support/Retry"),
@@ -49,7 +51,7 @@ let support: [Target] = [
         path: "Sources/Support/TLS"),
     .target(
         name: "HTTPServer",
-        dependencies: ["CMnemeHTTPDate", "TextFormats", "TLS", logging, nioCore, nioHTTP, nioPosix],
+        dependencies: ["CMnemeHTTPDate", "SocketOwner", "TextFormats", "TLS", logging, nioCore, nioHTTP, nioPosix],
         path: "Sources/Support/HTTPServer"),
     // These four have a prefix because they are compiled into the programs that use `MnemeClient`.
     .target(name: "CMnemeHTTPDate", path: "Sources/Support/CHTTPDate"),
@@ -72,7 +74,8 @@ let raft: [Target] = [
         name: "Raft", dependencies: ["CChecksum", "CLZ4", "Failpoint", "RaftCore", "TextFormats"],
         path: "Sources/Raft", exclude: ["CLZ4", "Core", "TCP"]),
     .target(
-        name: "RaftTCP", dependencies: ["MnemeHTTPClient", "Raft", "TextFormats", "TLS", logging, nioCore, nioPosix],
+        name: "RaftTCP",
+        dependencies: ["MnemeHTTPClient", "Raft", "SocketOwner", "TextFormats", "TLS", logging, nioCore, nioPosix],
         path: "Sources/Raft/TCP"),
 ]
 
@@ -159,6 +162,7 @@ let server: [Target] = [
         dependencies: [
             "API", "BackupFormat", "CAffinity", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
             "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Retry", "Service",
+            "SocketOwner",
             "MnemeStore", "MnemeThreads",
             "TextFormats", "TLS", "Version", "WebConsole", "Webhooks", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
@@ -180,7 +184,8 @@ let commandLine: [Target] = [
     .target(
         name: "PersonalNode",
         dependencies: [
-            "Client", "ClusterTools", "HTTPServer", "JSON", "MnemeCrypto", "Posix", "TextFormats", "WebConsole",
+            "Client", "ClusterTools", "HTTPServer", "JSON", "MnemeCrypto", "Posix", "SocketOwner", "TextFormats",
+            "WebConsole",
             nioPosix,
         ],
         path: "Sources/CLI/PersonalNode"),

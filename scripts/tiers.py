@@ -37,6 +37,9 @@ SCRIPTS = {
     "command-line": ("push", 'Tests/Integration/CommandLine/run "$MNEME_EXECUTABLE"'),
     "members": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/CommandLine/members.py'),
     "connections": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/CommandLine/connections.py'),
+    "other-users": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Defaults/other_users.py'),
+    "lasting-erasures": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Defaults/erasures.py'),
+    "default-stores": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Defaults/stores.py'),
     "mcp-session": ("push", 'python3 Tests/Integration/MCPSession/session.py "$MNEME_EXECUTABLE" plain'),
     "metrics": (
         "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),

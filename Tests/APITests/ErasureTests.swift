@@ -19,9 +19,9 @@ struct ErasureTests {
     }
 
     @Test(arguments: [false, true])
-    func `an import of an erased memory warns that a peer may delete it again`(hasPeers: Bool) async throws {
+    func `an import of a deleted memory warns that a peer may delete it again`(hasPeers: Bool) async throws {
         let node = try APIFixture(hasPeers: hasPeers)
-        let id = try await node.create(#"{"title":"key","content":"erased by mistake"}"#)
+        let id = try await node.create(#"{"title":"key","content":"deleted by mistake"}"#)
         let file = await node.send("GET", "/api/v1/export").text
         func importWarns() async throws -> Bool {
             let response = await node.send("POST", "/cluster/v1/import", json: file)
@@ -29,8 +29,7 @@ struct ErasureTests {
             return response.json["warnings"]?.text.contains("federation peer") == true
         }
         #expect(try await !importWarns())
-        let erased = await node.send("POST", "/api/v2/memories/\(id)/erase", json: #"{"wait_ms":0}"#)
-        try #require(erased.status < 300, "\(erased.text)")
+        try #require(await node.send("DELETE", "/api/v1/memories/\(id)").status == 200)
         #expect(try await importWarns() == hasPeers)
         #expect(try await !importWarns())
     }

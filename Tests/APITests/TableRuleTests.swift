@@ -32,7 +32,8 @@ import Testing
 
         let copy = try APIFixture()
         copy.clock.advance(seconds: 60)
-        expectSame(await copy.send("POST", "/api/v1/import", json: file.text).json["errors"], [])
+        expectSame(
+            await copy.send("POST", "/api/v1/import", json: file.adding("restores", true).text).json["errors"], [])
         for table in exported {
             let original = try contents(of: table, in: node.service)
             let imported = try contents(of: table, in: copy.service)

@@ -43,7 +43,7 @@ import Testing
         expectTexts(from: "python3", ["-X", "utf8", "-c", script] + inputs)
     }
 
-    @Test(arguments: ["sh", "bash"]) func `shell words`(shell: String) {
+    @Test(arguments: ["sh", "bash", "fish"]) func `shell words`(shell: String) {
         expectTexts(from: shell, ["-c", #"printf '%s\0' "# + texts.shellCommand])
     }
 

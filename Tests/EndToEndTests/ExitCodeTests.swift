@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["--model no-such-model", "--certs missing", "--host 127.0.0.1 --require-keys"])
+    @Test(arguments: ["--model no-such-model", "--certs missing", "--raft-host 0.0.0.0 --raft-port 1"])
     func `a setting that no restart corrects ends a node with a code on which systemd gives up`(
         flags: String
     ) async throws {

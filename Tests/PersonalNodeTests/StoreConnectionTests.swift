@@ -16,7 +16,7 @@ import Testing
         var work = SavedConnection([], apiKey: "saved")
         (work.endpoints, work.certificates) = (Self.work, "/work")
         saved.byName = ["work": work, "open": SavedConnection([Endpoint(host: "c", port: 1)], apiKey: nil)]
-        saved.defaultName = name
+        saved.setDefault(name)
         return try StoreConnection(flags, environment: environment) { saved }
     }
 

@@ -74,16 +74,26 @@ def try_compose(engine, image):
     environment = {**os.environ, "MNEME_API_KEY": KEY}
     project = json.loads(run(*compose, "-f", PACKAGES / "compose.yaml", "config", "--format=json", env=environment))
 
-    def up(name):
+    creation = project["services"].pop("certs")
+
+    def create_certificates():
+        """Returns the files of the volume, as the nodes see them."""
+        job = Container(engine, image, "certs", image[1]["Entrypoint"] + creation["command"], {}, {})
+        assert job.process.wait(timeout=60) == 0, job.log()
+        files = [path for path in job.volume.rglob("*") if path.is_file()]
+        return {f"/etc/mneme/{path.relative_to(job.volume)}": path.read_text() for path in files}
+
+    def up(name, certificates):
         service = project["services"][name]
         assert service["image"] == f"mneme:{VERSION}"
-        assert [volume["target"] for volume in service["volumes"]] == list(image[1]["Volumes"])
-        files = {one["target"]: environment[project["secrets"][one["source"]]["environment"]]
-                 for one in service["secrets"]}
+        assert [volume["target"] for volume in service["volumes"]] == [*image[1]["Volumes"], "/etc/mneme"]
+        files = certificates | {one["target"]: environment[project["secrets"][one["source"]]["environment"]]
+                                for one in service["secrets"]}
         return Container(engine, image, name, service["entrypoint"] + service["command"], service["environment"], files)
 
     def up_and_healthy():
-        nodes = {name: up(name) for name in project["services"]}
+        certificates = create_certificates()
+        nodes = {name: up(name, certificates) for name in project["services"]}
         for name, node in nodes.items():
             eventually(lambda: node.execute(*project["services"][name]["healthcheck"]["test"][1:]))
         return list(nodes.values())

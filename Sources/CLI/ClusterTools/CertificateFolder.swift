@@ -94,8 +94,11 @@ public struct CertificateFolder: Sendable {
         return holders
     }
 
-    /// Creates the holders' certificates, and the CA if there is none. It never replaces an existing certificate.
-    public func create(_ holders: [Holder], valid: CertificateAuthority.Validity = validity()) throws(ToolError) {
+    /// Creates the holders' certificates, and the CA if there is none. It never replaces an existing certificate, and
+    /// skips one that is as wanted, so it can be repeated.
+    public func create(_ wanted: [Holder], valid: CertificateAuthority.Validity = validity()) throws(ToolError) {
+        var holders: [Holder] = []
+        for holder in wanted where try !isIssued(to: holder) { holders.append(holder) }
         if let holder = holders.first(where: has) {
             throw ToolError(
                 """
@@ -152,6 +155,13 @@ public struct CertificateFolder: Sendable {
         return signed.map(\.files)
     }
 
+    private func isIssued(to holder: Holder) throws(ToolError) -> Bool {
+        guard hasCA, has(holder) else { return false }
+        do { return try openCA().hasIssued(files(of: holder).certificate, to: holder.kind) } catch {
+            throw ToolError(error.description)
+        }
+    }
+
     private func openCA() throws(TLSError) -> CertificateAuthority {
         try CertificateAuthority(certificateFile: caFile, keyFile: caKeyFile)
     }
@@ -191,10 +201,7 @@ public struct CertificateFolder: Sendable {
     /// so that a node can still read a key that root renewed.
     /// - Returns: The path of the temporary file.
     private func stage(_ bytes: [UInt8], for file: String, mode: mode_t) throws(ToolError) -> [CChar] {
-        let directory = (file as NSString).deletingLastPathComponent
-        do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
-            throw ToolError("cannot create \(directory): \(error.localizedDescription)")
-        }
+        try GitExclusion.createDirectory((file as NSString).deletingLastPathComponent)
         var temporary = Array("\(file).XXXXXX".utf8CString)
         let descriptor = mkstemp(&temporary)
         guard descriptor >= 0 else { throw ToolError("write \(file)", errno: errno) }

@@ -127,12 +127,7 @@ public struct ClusterLayout: Hashable, Sendable {
                 "\(directory) holds a cluster of \(found) nodes, not \(members.count); "
                     + "use --nodes \(found) or another directory")
         }
-        for member in members {
-            do {
-                try files.createDirectory(atPath: member.directory, withIntermediateDirectories: true)
-            } catch {
-                throw ToolError("cannot create \(member.directory): \(error.localizedDescription)")
-            }
-        }
+        try GitExclusion.createDirectory(directory)
+        for member in members { try GitExclusion.createDirectory(member.directory) }
     }
 }

@@ -13,7 +13,7 @@ enum ClusterName {
                 let text = try String(contentsOfFile: path, encoding: .utf8)
                 return text.trimmingCharacters(in: .whitespacesAndNewlines)
             }
-            try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+            try GitExclusion.createDirectory(directory)
             let name = "local-\(String(UInt64.random(in: .min ... .max), radix: 16))"
             try (name + "\n").write(toFile: path, atomically: true, encoding: .utf8)
             return name

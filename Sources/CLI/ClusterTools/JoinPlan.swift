@@ -91,7 +91,7 @@ public struct JoinPlan: Hashable, Sendable {
     /// - Parameter id: The id to suggest, or nil if the cluster could not be asked for one.
     static func certificateAdvice(_ id: UInt64?, _ address: String) -> String {
         let host = address[..<(address.lastIndex(of: ":") ?? address.endIndex)].filter { $0 != "[" && $0 != "]" }
-        let command = "create one with `mneme certs create --nodes \(id.map { "\($0)" } ?? "ID")=\(host)`"
+        let command = "create one with `mneme certs create --nodes \(id.map { "\($0)" } ?? "ID")=\(host.shellWord)`"
         return id == nil ? command + ", where ID is next_free_id in `mneme cluster members --json`" : command
     }
 }

@@ -23,7 +23,9 @@ package enum ImportFile {
     ]
 
     /// - Parameter given: `-` reads standard input.
-    package static func open(_ given: String) throws(ToolError) -> ImportFile {
+    /// - Parameter importCommand: The command that imports standard input into the same store, for advice.
+    package static func open(_ given: String, importCommand: String = "mneme import -") throws(ToolError) -> ImportFile
+    {
         let path = given == "-" ? "standard input" : given
         guard let file = given == "-" ? FileHandle.standardInput : FileHandle(forReadingAtPath: path) else {
             throw ToolError("cannot read \(path): \(String(cString: strerror(errno)))")
@@ -32,7 +34,7 @@ package enum ImportFile {
         let spool = RecordSpool()
         do {
             let head = try file.read(upToCount: headBytes) ?? Data()
-            if head.dropFirst(257).starts(with: "ustar\0".utf8) { throw backupError(path, given) }
+            if head.dropFirst(257).starts(with: "ustar\0".utf8) { throw backupError(path, given, importCommand) }
             if Array(head.prefix(databaseMagic.count)) == databaseMagic {
                 guard given != "-" else {
                     throw ToolError("a database cannot be read from standard input: give the path of its file")
@@ -121,13 +123,13 @@ package enum ImportFile {
         return splitter.rest
     }
 
-    private static func backupError(_ name: String, _ path: String) -> ToolError {
-        ToolError(
+    private static func backupError(_ name: String, _ path: String, _ importCommand: String) -> ToolError {
+        let restore = ["mneme", "restore", "--from", path, "--data-dir", "restored", "--standalone"].shellCommand
+        return ToolError(
             """
-            \(name) is a backup, not an export. To get memories back from it, run `mneme restore --from \(path) \
-            --data-dir restored --standalone`, and start that copy with \
+            \(name) is a backup, not an export. To get memories back from it, run `\(restore)`, and start that copy with \
             `mneme serve --data-dir restored --port 9177`. Then \
-            `mneme export --endpoints 127.0.0.1:9177 | mneme import -` adds its memories to this store
+            `mneme export --endpoints 127.0.0.1:9177 | \(importCommand)` adds its memories to this store
             """)
     }
 

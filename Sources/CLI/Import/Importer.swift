@@ -67,11 +67,15 @@ public struct Importer: Sendable {
     private let client: MemoryClient
     /// The conflict policy: `newer`, `replace` or `skip`. If nil, the node's default applies.
     private let onConflict: String?
-    /// Whether to leave out what was deleted, erased or archived in the cluster.
+    /// Whether to leave out what was deleted or archived in the cluster.
     public var skipsRemoved = false
+    /// Whether to store the records that may have been erased in the cluster.
+    public var takesAllRecords = false
+    /// Whether the file is a backup of the same store. Only then are its subscriptions imported.
+    public var restores = false
     /// Whether a row that wins also lowers priority and confidence.
     public var replacesRank = false
-    /// The start of the node's note on a row that `skipsRemoved` left out.
+    /// The start of the node's note on a row that it left out, because it was removed.
     package static let skippedOnRequest = "skipped ("
 
     /// Creates an importer for the cluster at `endpoints`.
@@ -108,9 +112,11 @@ public struct Importer: Sendable {
         var merged: [[UInt8]: String] = [:]
         var splitter = ImportSplitter(client)
         let run = String(UInt64.random(in: 0...UInt64.max), radix: 16)
-        // An earlier release would ignore the option, so an empty batch goes first.
-        if skipsRemoved { _ = try await send(.memories, Batch(), version: nil, key: "import-\(run)", &report) }
         for (table, total) in source.counts {
+            if table == .subscriptions, !restores {
+                report.leftOut.append("\(total) subscriptions")
+                continue
+            }
             var sent = 0
             while true {
                 var rows = try source.next(table, limit: Self.rowsMax)
@@ -220,10 +226,14 @@ public struct Importer: Sendable {
         var body = Array(#"{"\#(table.rawValue)":["#.utf8) + batch.rows + "]".utf8
         if let onConflict { body += Array(#","on_conflict":"#.utf8) + JSONValue.string(onConflict).encoded() }
         if replacesRank, table == .memories { body += #","replaces_rank":true"#.utf8 }
+        if table == .subscriptions { body += #","restores":true"#.utf8 }
         if let version { body += #","format_version":\#(version)"#.utf8 }
         body += "}".utf8
+        var query = QueryString()
+        query.add("skip_removed", skipsRemoved ? "true" : nil)
+        query.add("all_records", takesAllRecords ? "true" : nil)
         let request = ClientRequest(
-            method: "POST", target: "/cluster/v1/import" + (skipsRemoved ? "?skip_removed=true" : ""),
+            method: "POST", target: "/cluster/v1/import" + query.text,
             headers: batch.shard.map { [ClientRequest.Header("X-Mneme-Shard", $0)] } ?? [], body: body,
             idempotencyKey: key)
         let result: MemoryClient.Answer
@@ -248,9 +258,6 @@ public struct Importer: Sendable {
         let value: JSONValue
         do { value = try JSONValue.parse(result.response.bodyBytes) } catch {
             throw ToolError("\(result.endpoint) returned invalid JSON: \(error)")
-        }
-        if skipsRemoved, value["brought_back"] == nil {
-            throw ToolError("the import stopped: \(result.endpoint) runs an earlier release, without --skip-removed")
         }
         report.add(value)
         let merged = value["merged"]?.objectValue?.members ?? []
@@ -280,7 +287,7 @@ extension Importer.Report {
         for row in result["brought_back"]?.arrayValue ?? [] {
             func text(_ key: String) -> String { row[key]?.stringValue ?? "" }
             broughtBack.append(text("id"))
-            let removal = row["was"] == "archived" ? "forgotten or archived" : "deleted or erased"
+            let removal = row["was"] == "archived" ? "forgotten or archived" : "deleted"
             let name = "'\(text("title"))' in \(text("namespace")) (\(text("id")))"
             add(warning: "brought back \(name), which was \(removal) here")
         }

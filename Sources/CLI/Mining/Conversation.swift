@@ -12,6 +12,8 @@ package enum MineFormat: String, CaseIterable {
     case codex, markdown
 
     var source: String { "mine-\(rawValue)" }
+    /// Whether it is the transcript of an agent, whose messages have ids of their own.
+    var isSession: Bool { self == .claudeCode || self == .codex }
     var defaultNamespace: String { self == .markdown ? "notes" : "\(rawValue)-export" }
 
     var expectation: String {
@@ -42,7 +44,7 @@ struct Conversation {
         var label: String?
         var text: String
         var time: Instant?
-        /// Identifies a message of an agent's session without revealing its text.
+        /// Identifies a message without revealing its text.
         var key: String?
         /// The key that release 0.3.0 used, if it differs. It is recognized, but no longer recorded.
         var formerKey: String?
@@ -64,7 +66,7 @@ struct Conversation {
         }
     }
 
-    /// A message of a session, or a section of a long one.
+    /// A message, or a section of a long one.
     struct Piece {
         /// The index of the message.
         let message: Int
@@ -157,10 +159,22 @@ struct Conversation {
         return count
     }
 
+    /// Gives each message of a chat a key from its speaker and its time, which later exports repeat. Without an id or a
+    /// date, only its text would tell one chat from another.
+    mutating func addChatKeys() {
+        guard !format.isSession, note == nil, !id.isEmpty || createdAt != nil else { return }
+        var counts: [String: Int] = [:]
+        for (index, message) in messages.enumerated() {
+            let name = "\(id) \(createdAt?.seconds ?? 0) \(message.label ?? "") \(message.time?.seconds ?? 0)"
+            counts[name, default: 0] += 1
+            messages[index].key = "\(name) \(counts[name, default: 0])"
+        }
+    }
+
     /// Gives each message of a session a hash of the session's outline up to it, and at least up to the second message.
     /// The outline has only the lengths of words and four bits of each message, so it cannot confirm a guessed password.
     mutating func addOutlines() {
-        guard messages.count > 1, messages[0].key != nil else { return }
+        guard messages.count > 1, format.isSession else { return }
         var outline = ""
         for (index, message) in messages.enumerated() {
             let lengths = message.text.utf8.split(separator: UInt8(ascii: " ")).map { String($0.count) }

@@ -133,7 +133,7 @@ package struct MineSummary {
         case .noText: "without text"
         case .repeated: "repeated in the input"
         case .outdated: "in conversations of which a newer copy is stored"
-        case .removed: "captured before, in memories that were removed or are in another namespace"
+        case .removed: "stored before, in memories that were removed or are in another namespace"
         case .failed: "because of errors"
         }
     }

@@ -64,6 +64,7 @@ final class MinedNamespace {
 
     let name: String
     var ledger: CaptureLedger?
+    var erased = ErasedParts()
     /// The fingerprint of each conversation that this run has read, by its key.
     var seen: [String: (fingerprint: String, updatedAt: Instant?)] = [:]
     private var titles = Set<String>()

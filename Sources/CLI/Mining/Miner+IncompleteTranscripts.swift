@@ -13,7 +13,7 @@ extension Miner {
         _ conversation: Conversation, _ parts: [Conversation.Part], _ stored: [MinedNamespace.Stored], isReplacing: Bool
     ) async throws -> Bool {
         let stored = stored.filter { !$0.isEdited }
-        guard conversation.messages[0].key != nil, !stored.isEmpty, !options.isDryRun else { return false }
+        guard conversation.format.isSession, !stored.isEmpty, !options.isDryRun else { return false }
         let new = parts.map(\.text).joined()
         let isShorter = new.utf8.count < stored.map(\.bytes).reduce(0, +)
         let isInDoubt = conversation.mayLackRecords || isReplacing

@@ -2,6 +2,9 @@ import TextFormats
 
 /// What a run reads, and how it stores that.
 extension Miner {
+    /// The inputs from which text that looks like a credential is left out.
+    package enum Redaction { case nothing, conversations, all }
+
     package struct Options {
         let tier: String
         let expiresAt: String?
@@ -10,7 +13,8 @@ extension Miner {
         /// Nil uses the default of each format.
         package var namespace: String?
         package var messagesMin = 1
-        package var redacts = false
+        /// Notes stay as written by default, because the filter also cuts the ids out of their links.
+        package var redaction = Redaction.conversations
         /// Whether notes whose files are gone or empty are archived.
         package var prunes = false
         /// Whether the files that Git ignores below a folder are read too.

@@ -50,7 +50,7 @@ package final class Miner {
     private var sentKeys: [String: [String]] = [:]
 
     package init(_ options: Options, connect: @escaping Connect) throws {
-        filter = options.redacts || options.onlyCleans ? try CredentialFilter() : nil
+        filter = options.redaction != .nothing || options.onlyCleans ? try CredentialFilter() : nil
         self.options = options
         self.connect = connect
     }
@@ -86,7 +86,8 @@ package final class Miner {
     func add(_ conversation: Conversation) async throws {
         var conversation = conversation
         if let until = options.until { conversation.end(at: until) }
-        if let filter, !options.onlyCleans { summary.credentials += conversation.redact(with: filter) }
+        let isRedacted = conversation.note == nil || options.redaction == .all
+        if let filter, isRedacted, !options.onlyCleans { summary.credentials += conversation.redact(with: filter) }
         summary.conversations += 1
         progress.show("importing conversations")
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }
@@ -107,6 +108,11 @@ package final class Miner {
             }
         }
         namespace.adoptFormerIDs(of: conversation)
+        if namespace.erased.hasUnchanged(conversation) {
+            namespace.seen[MinedNamespace.key(conversation.format.source, conversation.id)] = ("", nil)
+            return summary.skip(conversation, .removed)
+        }
+        conversation.addChatKeys()
         if namespace.ledger != nil { conversation.addOutlines() }
         if options.isCapture {
             try await flush()
@@ -114,6 +120,7 @@ package final class Miner {
             deliveries = try DeliveryLog(of: conversation, to: (endpoints + [namespace.name]).joinedLines)
         }
         conversation.removedKeys = try await removedKeys(of: conversation, in: namespace)
+        conversation.removedKeys.formUnion(try await erasedKeys(of: conversation, in: namespace))
         conversation.removedKeys.formUnion(try await withheldKeys(of: conversation, in: namespace))
         if options.isCapture || conversation.hasClientText {
             conversation.removedKeys.formUnion(namespace.editedKeys(of: conversation))
@@ -160,17 +167,18 @@ package final class Miner {
     private func identify(
         _ conversation: Conversation, _ parts: [Conversation.Part], in namespace: MinedNamespace
     ) async throws -> String? {
-        let start = "\(conversation.createdAt?.seconds ?? 0) \(conversation.title) \(conversation.messages[0].text)"
+        var whole = conversation
+        whole.removedKeys = []
+        let start = "\(conversation.createdAt?.seconds ?? 0) \(whole.title) \(conversation.messages[0].text)"
         let fingerprint = parts.map(\.text.fingerprint).joined().fingerprint
         let opening = MinedNamespace.opening(of: parts[0].text)
         var id = conversation.id.isEmpty ? start.fingerprint : conversation.id
         id = namespace.exclusiveID(of: conversation, fingerprint: fingerprint) ?? id
         // A session keeps its id when its first message is taken back, removed, or no longer counts as the user's.
         let canChangeOpening = conversation.omitted[.otherBranch] != nil || conversation.updatedAt != nil
-        let isSession = conversation.messages[0].key != nil
         let isIDReliable =
             conversation.format == .markdown
-            || (isSession && (CaptureLedger.isKept(in: namespace.name) || canChangeOpening))
+            || (conversation.format.isSession && (CaptureLedger.isKept(in: namespace.name) || canChangeOpening))
         while true {
             let key = MinedNamespace.key(conversation.format.source, id)
             if let earlier = namespace.seen[key] {
@@ -201,7 +209,9 @@ package final class Miner {
         var current: [MinedNamespace.Stored] = []
         for (number, part) in zip(firstNumber..., parts) where !part.text.isEmpty {
             let fingerprint = part.text.fingerprint
+            let isCaptured = CaptureLedger.isKept(in: namespace.name) && conversation.format.isSession
             let metadata = JSONValue.present([
+                "mined_keys": isCaptured || part.keys.isEmpty ? nil : .strings(part.keys),
                 "mined_from": .string(conversation.format.source), "mined_id": .string(id),
                 "mined_part": .count(number), "mined_hash": .string(fingerprint),
                 "mined_updated_at": .optional(conversation.updatedAt.map { Timestamp.text($0) }),
@@ -209,13 +219,12 @@ package final class Miner {
             ])
             let candidates = byPart[number] ?? []
             summary.messagesKept += part.messages
-            let isCaptured = CaptureLedger.isKept(in: namespace.name) && !part.keys.isEmpty
             var memory: MinedNamespace.Stored?
             if let old = candidates.first(where: { $0.fingerprint == fingerprint })
                 ?? candidates.first(where: { !$0.isEdited })
             {
                 let isRenamed =
-                    number == 1 && !part.keys.isEmpty && old.isTitledByOpening && !old.isEdited
+                    number == 1 && conversation.format.isSession && old.isTitledByOpening && !old.isEdited
                     && old.opening != MinedNamespace.opening(of: part.text)
                 if isRenamed { title = namespace.reserve(conversation.title) }
                 let isChanged = old.fingerprint != fingerprint
@@ -272,6 +281,7 @@ package final class Miner {
         let store = try await connected().store
         do {
             try await load(namespace, from: store)
+            if !options.isCapture { namespace.erased = try await ErasedParts(of: name, in: store) }
         } catch let refused as ClientError where refused.status == 403 {
             // Without the ledger, erased text would be stored again.
             guard !CaptureLedger.isKept(in: name), !options.prunes else {

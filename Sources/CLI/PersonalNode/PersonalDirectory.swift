@@ -44,6 +44,10 @@ public struct PersonalDirectory: Sendable {
     }
 
     public var logPath: String { path + "/node.log" }
+    /// The data directory of its node, or nil if no personal node has run here.
+    public var dataDirectory: String? {
+        ["node.lock", "data"].allSatisfy { access("\(path)/\($0)", F_OK) == 0 } ? path + "/data" : nil
+    }
     public var endpoint: Endpoint { Endpoint(socketPath: path + "/" + Self.socketName) }
 
     /// Creates the directory if it is missing, and makes it accessible only to its owner.
@@ -70,6 +74,7 @@ public struct PersonalDirectory: Sendable {
         if status.st_mode & 0o077 != 0, chmod(path, 0o700) != 0 {
             throw ToolError("restrict access to \(path)", errno: errno)
         }
+        GitExclusion.add(to: path)
         guard access(path + "/data", F_OK) != 0 else { return }
         let marker = open(separateStoresMarkerPath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard marker >= 0 else { throw ToolError("create \(separateStoresMarkerPath)", errno: errno) }

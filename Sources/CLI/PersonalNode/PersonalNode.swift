@@ -150,8 +150,13 @@ extension ChildExit {
 }
 
 extension PersonalNode {
-    /// Returns whether a server at `endpoint` should receive the commands that specify no endpoints. A server that is
-    /// slow or uses TLS still counts, because writing to a different store would be worse than an error.
+    /// Returns whether a server at `endpoint` should receive the commands that specify no endpoints.
+    public static func isDefaultStore(_ endpoint: Endpoint) async -> Bool {
+        guard !endpoint.belongsToAnotherPerson else { return false }
+        return await isServed(at: endpoint)
+    }
+
+    /// A server that is slow or uses TLS still counts, because writing to a different store would be worse than an error.
     public static func isServed(at endpoint: Endpoint) async -> Bool {
         do {
             let response = try await exchange("GET", "/api/v1/health", endpoint, within: .milliseconds(500))

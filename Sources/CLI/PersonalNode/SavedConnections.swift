@@ -47,7 +47,11 @@ public struct SavedConnections: Sendable {
 
     public var byName: [String: SavedConnection] = [:]
     /// The connection of commands and agents that name no store.
-    public var defaultName: String?
+    public private(set) var defaultName: String?
+    /// Where agents that follow the default capture their conversations, by the file that has their entry. Under
+    /// `otherEntries` is the first default, for the entries that were installed while it never changed.
+    private var captureNames: [String: String] = [:]
+    private static let otherEntries = "*"
     private let file: SettingsFile
 
     /// Returns the directory of the user's settings: `$XDG_CONFIG_HOME/mneme`, or else `~/.config/mneme`.
@@ -75,6 +79,27 @@ public struct SavedConnections: Sendable {
             byName[member.key] = connection
         }
         defaultName = json["default"]?.stringValue
+        for member in json["capture"]?.objectValue?.members ?? [] {
+            captureNames[member.key] = member.value.stringValue
+        }
+    }
+
+    /// Changes the default. **Captured conversations stay with the store for which capture was installed.**
+    public mutating func setDefault(_ name: String?) {
+        captureNames[Self.otherEntries] = captureName(forEntryIn: Self.otherEntries)
+        defaultName = name
+    }
+
+    /// Returns the connection in which an entry that follows the default captures.
+    public func captureName(forEntryIn path: String) -> String {
+        captureNames[path] ?? captureNames[Self.otherEntries] ?? defaultName ?? Self.personal
+    }
+
+    /// Makes an entry capture in the present default. Returns whether that is a change, which must be saved.
+    public mutating func captureInDefault(forEntryIn path: String) -> Bool {
+        guard captureName(forEntryIn: path) != defaultName ?? Self.personal else { return false }
+        captureNames[path] = defaultName ?? Self.personal
+        return true
     }
 
     /// Returns the connection with this name, or nil for the personal node.
@@ -93,9 +118,11 @@ public struct SavedConnections: Sendable {
 
     public func save() throws(ToolError) {
         let json: JSONValue = [
+            "capture": .object(JSONObject(captureNames.map { ($0.key, .string($0.value)) })),
             "connections": .object(JSONObject(byName.map { ($0.key, $0.value.json) })),
             "default": .nullable(defaultName),
         ]
         try file.write(Array((json.text + "\n").utf8), isPrivate: true)
+        GitExclusion.add(to: URL(fileURLWithPath: file.path).deletingLastPathComponent().path)
     }
 }

@@ -2,8 +2,9 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
-import MnemeCrypto
+import NIOCore
 import Posix
+import SocketOwner
 import TextFormats
 
 /// The store of a command, and what the command may send to it.
@@ -31,9 +32,6 @@ public struct StoreConnection: Equatable, Sendable {
         }
     }
 
-    /// Tells a child that its key is a saved one: it has the start of the key's hash, and the endpoints of its connection.
-    static let scopeVariable = "MNEME_SAVED_FOR"
-
     /// The variables from which a connection is chosen.
     public static let variables = [
         SavedConnection.endpointsVariable, SavedConnections.variable, ClientTrust.variable, ClientOptions.keyVariable,
@@ -51,6 +49,8 @@ public struct StoreConnection: Equatable, Sendable {
     public private(set) var apiKeyFile: String?
     public private(set) var lease: String?
     private var saved: SavedConnection?
+    /// Set if the key is a saved one. A key that the user gives has none, even if it equals a saved one.
+    private var keyScope: SavedKeyScope?
 
     public static let personal = StoreConnection(name: SavedConnections.personal)
 
@@ -67,10 +67,12 @@ public struct StoreConnection: Equatable, Sendable {
         certificates = value(ClientTrust.variable)
         apiKey = environment[ClientOptions.keyVariable]
         apiKeyFile = value(ClientOptions.keyFileVariable)
+        keyScope = SavedKeyScope(environment: environment)
         if flags.connection != nil || endpoints == nil {
             try choose(flags.connection ?? value(SavedConnections.variable), among: try readSaved(), environment)
         }
-        if let scope = value(Self.scopeVariable), isKeyOutside(scope) { apiKey = saved?.apiKey }
+        if keyScope?.allows(endpoints ?? "") == false { useSavedKey() }
+        if flags.apiKey != nil { keyScope = nil }
         if apiKey?.allSatisfy(\.isWhitespace) == false || flags.apiKey != nil { apiKeyFile = nil }
         apiKey = flags.apiKey ?? (apiKeyFile == nil ? apiKey : nil)
         certificates = flags.certificates ?? certificates
@@ -104,19 +106,16 @@ public struct StoreConnection: Equatable, Sendable {
         name = wanted
         endpoints = saved?.endpoints
         certificates = (keepsOwn ? certificates : nil) ?? saved?.certificates
-        apiKey = (keepsOwn && apiKey != "" ? apiKey : nil) ?? (keyFile == nil ? saved?.apiKey : nil)
         apiKeyFile = keyFile
+        if keepsOwn, apiKey?.isEmpty == false { return }
+        apiKey = nil
+        keyScope = nil
+        if keyFile == nil { useSavedKey() }
     }
 
-    /// Whether the key is one that a parent process took from a saved connection with other endpoints.
-    private func isKeyOutside(_ scope: String) -> Bool {
-        guard let prefix = apiKey.map(Self.scopePrefix), scope.hasPrefix(prefix) else { return false }
-        let allowed = Endpoint.addresses(in: String(scope.dropFirst(prefix.count)))
-        return !Endpoint.addresses(in: endpoints ?? "").isSubset(of: allowed)
-    }
-
-    private static func scopePrefix(of key: String) -> String {
-        hexadecimal(SHA256Digest.of(Array(key.utf8)).prefix(8)) + " "
+    private mutating func useSavedKey() {
+        apiKey = saved?.apiKey
+        keyScope = saved.flatMap { saved in saved.apiKey.map { SavedKeyScope(key: $0, endpoints: saved.endpoints) } }
     }
 
     /// Returns the same store with another key.
@@ -124,6 +123,7 @@ public struct StoreConnection: Equatable, Sendable {
         var other = self
         other.apiKey = apiKey
         other.apiKeyFile = nil
+        other.keyScope = nil
         return other
     }
 
@@ -131,9 +131,14 @@ public struct StoreConnection: Equatable, Sendable {
 
     public var trust: ClientTrust? { certificates.map(ClientTrust.directory) }
 
-    /// Returns the named nodes, or else the default address.
+    /// Returns the named nodes, or else the default address, unless another person listens there.
     public func nodes() throws(EndpointError) -> [Endpoint] {
-        try Endpoint.list(parsing: endpoints ?? Endpoint.default.description, trust: trust)
+        if endpoints == nil, Endpoint.default.belongsToAnotherPerson {
+            throw EndpointError(
+                text: Endpoint.default.description,
+                reason: "another user listens there; to use that server, name it with --endpoints")
+        }
+        return try Endpoint.list(parsing: endpoints ?? Endpoint.default.description, trust: trust)
     }
 
     public func options(agentID: String? = nil, timeoutMilliseconds: Int64 = 20_000) -> ClientOptions {
@@ -154,12 +159,9 @@ public struct StoreConnection: Equatable, Sendable {
         var variables: [String: String?] = [
             SavedConnection.endpointsVariable: endpoints, ClientTrust.variable: absoluteCertificates,
             ClientOptions.keyVariable: apiKey, ClientOptions.keyFileVariable: apiKeyFile,
-            ClientOptions.leaseVariable: lease,
+            ClientOptions.leaseVariable: lease, SavedKeyScope.variable: keyScope?.text,
         ]
         if let name { variables[SavedConnections.variable] = name }
-        if let saved, let apiKey, apiKey == saved.apiKey {
-            variables[Self.scopeVariable] = Self.scopePrefix(of: apiKey) + saved.endpoints
-        }
         return variables
     }
 
@@ -180,11 +182,10 @@ public struct StoreConnection: Equatable, Sendable {
 }
 
 extension Endpoint {
-    /// Returns the addresses in a comma-separated list, without the differences of spelling.
-    public static func addresses(in text: String) -> Set<String> {
-        // An invalid list is reported where it is used.
-        guard let list = try? list(parsing: text, trust: nil) else { return [text] }
-        let names = list.map { $0.socketPath == nil ? $0.authority + $0.pathPrefix : $0.description }
-        return Set(names.map { $0.replacing("localhost:", with: "127.0.0.1:") })
+    /// Whether this is a port of this machine on which another person listens. Only a command that names it may use it.
+    public var belongsToAnotherPerson: Bool {
+        // It fails for a host name, which a user has named.
+        guard let address = try? SocketAddress(ipAddress: host, port: port), address.isLoopback else { return false }
+        return SocketOwner(ofListenerAt: address)?.isAnotherPerson == true
     }
 }

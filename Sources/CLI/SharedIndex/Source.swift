@@ -35,7 +35,7 @@ package struct Source: Sendable {
     package var silenceWarning: String? {
         guard silentSeconds > 60 else { return nil }
         return "the rows of '\(name)' (\(endpoints)) have not been fed for over a minute; start its mneme-index, "
-            + "or if that cluster is gone, run: mneme-index remove \(name)"
+            + "or if that cluster is gone, run: mneme-index remove \(name.shellWord)"
     }
 
     /// Returns the sources, or only the one with this identity. A database without tables has none.
@@ -75,7 +75,7 @@ package struct Source: Sendable {
         if let known = sources.first(where: { $0.identity == head.identity }) {
             guard wanted != nil, wanted != known.name else { return }
             throw .permanent(
-                "this cluster is in the index as '\(known.name)'; use that name, or run: mneme-index remove \(known.name)"
+                "this cluster is in the index as '\(known.name)'; use that name, or run: mneme-index remove \(known.name.shellWord)"
             )
         }
         let base = RestoredName.base(of: head.clusterName)
@@ -91,7 +91,7 @@ package struct Source: Sendable {
         if isTaken, let wanted {
             throw IndexError(
                 "the name '\(wanted)' belongs to another cluster; choose another --name, or if that cluster is gone, "
-                    + "run: mneme-index remove \(wanted)")
+                    + "run: mneme-index remove \(wanted.shellWord)")
         }
         try database.run(
             """

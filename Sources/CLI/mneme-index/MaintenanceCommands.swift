@@ -82,7 +82,9 @@ struct VerifyCommand: AsyncParsableCommand {
         if report.differences.contains(where: { $0.problem == "refused" }) {
             print("The table mneme.refused says why PostgreSQL refused a row.")
         }
-        if report.differenceCount > 0 { print("To write these rows again, run: mneme-index repair \(report.name)") }
+        if report.differenceCount > 0 {
+            print("To write these rows again, run: mneme-index repair \(report.name.shellWord)")
+        }
     }
 }
 

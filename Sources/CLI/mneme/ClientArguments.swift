@@ -70,7 +70,7 @@ struct ClientArguments: ParsableArguments {
             environment: Self.environment)
         try require("--timeout", timeout, in: 1...3600, "seconds")
         do {
-            _ = try store.nodes()
+            if store.endpoints != nil { _ = try store.nodes() }
         } catch {
             throw ValidationError("\(error)")
         }
@@ -95,6 +95,9 @@ extension StoreConnection {
     /// For a command that uses no saved connection: the given nodes, those of the environment, or the default address.
     init(nodes: String?, certificates: String? = nil) throws(ToolError) {
         let inherited = ProcessInfo.processInfo.environment[SavedConnection.endpointsVariable] ?? ""
+        if !Self.namesNodes(nodes) {
+            do { _ = try StoreConnection().nodes() } catch { throw ToolError(error.description) }
+        }
         let endpoints = nodes ?? (inherited.isEmpty ? Endpoint.default.description : inherited)
         try self.init(Flags(endpoints: endpoints, certificates: certificates))
     }

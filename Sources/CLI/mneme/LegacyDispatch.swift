@@ -43,7 +43,6 @@ enum LegacyDispatch {
         }
         let model = ModelChoice.ofEnvironment
         guard chdir(directory.path) == 0 else { throw ToolError("enter \(directory.path)", errno: errno) }
-        umask(0o077)
         try await command.run { configuration in
             if configuration.model == .automatic { configuration.model = model }
             configuration.usePersonalSizes()

@@ -107,9 +107,13 @@ struct Mneme: AsyncParsableCommand {
     /// Prints the error to the appropriate stream and exits.
     private static func end(with error: any Error) -> Never {
         if let usage = error as? UsageError { ProcessLifecycle.end(ExitStatus.usage, saying: usage.text) }
-        if (error as? ClientError)?.status == 401 {
-            ProcessLifecycle.end(
-                ExitStatus.failure, saying: "Error: \(error); give the key with \(ClientOptions.keyVariable)")
+        if case .refused(let endpoint, 401, _)? = error as? ClientError {
+            var advice = "give the key with \(ClientOptions.keyVariable)"
+            if let scope = SavedKeyScope(environment: ClientArguments.environment), !scope.allows(endpoint.description)
+            {
+                advice = scope.explanation + "; give a key with --api-key"
+            }
+            ProcessLifecycle.end(ExitStatus.failure, saying: "Error: \(error); \(advice)")
         }
         let code = exitCode(for: error)
         if code == .validationFailure { ProcessLifecycle.end(ExitStatus.usage, saying: fullMessage(for: error)) }

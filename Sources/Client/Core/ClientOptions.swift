@@ -23,7 +23,14 @@ public struct ClientOptions: Hashable, Sendable {
     /// The agent that writes are attributed to, sent as `X-Agent-Id`. If nil, the header is omitted.
     public var agentID: String?
     /// The API key, sent as `X-API-Key`. If nil, the header is omitted.
-    public var apiKey: String? { didSet { if apiKey != oldValue { apiKeyFile = nil } } }
+    public var apiKey: String? {
+        didSet {
+            if apiKey != oldValue { apiKeyFile = nil }
+            keyScope = nil
+        }
+    }
+    /// Set if `apiKey` is from the environment, and a saved connection of `mneme` has put it there.
+    var keyScope: SavedKeyScope?
     /// A file whose content is sent instead of `apiKey`. It is read for each request, so a token in it can be replaced.
     /// It is `MNEME_API_KEY_FILE` if `apiKey` came from there, and a change of `apiKey` clears it.
     public var apiKeyFile: String?
@@ -51,10 +58,22 @@ public struct ClientOptions: Hashable, Sendable {
     /// their timeout.
     package var budgetMilliseconds = Int64.max
 
-    /// Creates options. `apiKey` defaults to `environmentKey`, and surrounding whitespace is removed from it.
+    /// Creates options with `environmentKey`. If that is the key of a saved connection, only its endpoints get it.
     public init(
-        agentID: String? = nil, apiKey: String? = ClientOptions.environmentKey,
-        attemptTimeoutMilliseconds: Int64 = 10_000,
+        agentID: String? = nil, attemptTimeoutMilliseconds: Int64 = 10_000, callTimeoutMilliseconds: Int64 = 20_000,
+        roundPauseMilliseconds: Int64 = 100, givesUpWhenNobodyListens: Bool = true,
+        limits: HTTPConnection.Limits = HTTPConnection.Limits()
+    ) {
+        self.init(
+            agentID: agentID, apiKey: Self.environmentKey, attemptTimeoutMilliseconds: attemptTimeoutMilliseconds,
+            callTimeoutMilliseconds: callTimeoutMilliseconds, roundPauseMilliseconds: roundPauseMilliseconds,
+            givesUpWhenNobodyListens: givesUpWhenNobodyListens, limits: limits)
+        keyScope = SavedKeyScope(environment: ProcessInfo.processInfo.environment)
+    }
+
+    /// Creates options with a key, from which surrounding whitespace is removed.
+    public init(
+        agentID: String? = nil, apiKey: String?, attemptTimeoutMilliseconds: Int64 = 10_000,
         callTimeoutMilliseconds: Int64 = 20_000, roundPauseMilliseconds: Int64 = 100,
         givesUpWhenNobodyListens: Bool = true, limits: HTTPConnection.Limits = HTTPConnection.Limits()
     ) {

@@ -30,6 +30,8 @@ public struct ErasureReport: Hashable, Sendable {
 
     /// The ids of the memories that were made from the erased one and may contain its text, as `erase` reported them.
     public var derived: [String] { document["derived"]?.arrayValue?.compactMap(\.stringValue) ?? [] }
+    /// The ids of the identical copies that were erased with it.
+    public var copies: [String] { document["copies"]?.arrayValue?.compactMap(\.stringValue) ?? [] }
 }
 
 extension MemoryClient {
@@ -76,7 +78,9 @@ extension MemoryClient {
         var latest = try await confined(to: report.shard).erasure(report.number)
         var document = latest.document.objectValue ?? JSONObject()
         // Only the response that starts an erasure has these fields.
-        for key in ["derived", "records", "similar_spaces", "warning"] { document[key] = report.document[key] }
+        for key in ["copies", "derived", "records", "similar_spaces", "warning"] {
+            document[key] = report.document[key]
+        }
         latest.document = .object(document)
         return latest
     }

@@ -33,6 +33,10 @@ public actor MemoryClient {
     ) {
         precondition(!endpoints.isEmpty, "a client needs at least one endpoint")
         self.endpoints = endpoints
+        var options = options
+        if options.keyScope?.allows(endpoints.map(\.description).joined(separator: ",")) == false {
+            options.apiKey = nil
+        }
         self.options = options
         eventLoop = eventLoopGroup.next()
         slots = Array(repeating: nil, count: endpoints.count)

@@ -105,7 +105,7 @@ public enum DirectoryQuarantine {
     }
 
     private static func makeDirectory(_ path: String) throws(DiskError) {
-        guard mkdir(path, 0o750) == 0 || errno == EEXIST else { throw posixError(.createDirectory, path: path) }
+        guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw posixError(.createDirectory, path: path) }
         try syncParent(of: path)
     }
 

@@ -47,7 +47,7 @@ public final class PosixDisk: Disk {
 
     private static func lock(_ directory: Int32, path: String) throws(DiskError) -> Int32 {
         let file = "\(path)/\(lockName)"
-        let descriptor = openat(directory, lockName, O_RDWR | O_CREAT | O_CLOEXEC, 0o640)
+        let descriptor = openat(directory, lockName, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw posixError(.lock, path: file) }
         while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
             if errno == EINTR { continue }
@@ -71,7 +71,7 @@ public final class PosixDisk: Disk {
             current = parent(of: current)
         }
         for directory in missing.reversed() {
-            if mkdir(directory, 0o750) != 0, errno != EEXIST { throw posixError(.createDirectory, path: directory) }
+            if mkdir(directory, 0o700) != 0, errno != EEXIST { throw posixError(.createDirectory, path: directory) }
             let above = parent(of: directory)
             let descriptor = Glibc.open(above.isEmpty ? "." : above, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             guard descriptor >= 0 else { throw posixError(.open, path: above) }
@@ -126,8 +126,8 @@ public final class PosixDisk: Disk {
             case .createIfMissing: O_RDWR | O_CREAT
             case .readOnly: O_RDONLY
             }
-        var descriptor = openat(directory, name, flags | O_CLOEXEC, 0o640)
-        while descriptor < 0, errno == EINTR { descriptor = openat(directory, name, flags | O_CLOEXEC, 0o640) }
+        var descriptor = openat(directory, name, flags | O_CLOEXEC, 0o600)
+        while descriptor < 0, errno == EINTR { descriptor = openat(directory, name, flags | O_CLOEXEC, 0o600) }
         guard descriptor >= 0 else {
             var error = posixError(.open, path: file(name))
             if error.errorNumber == ENOSPC, isOutOfInodes { error.message += ": the volume has no free inodes" }

@@ -3,6 +3,7 @@ import MnemeHTTPClient
 import NIOCore
 import NIOPosix
 import Raft
+import SocketOwner
 import TLS
 import TextFormats
 
@@ -190,6 +191,11 @@ final class PeerLink {
         return channel
     }
 
+    private static func reachesOwnUser(_ channel: any Channel) -> Bool {
+        guard let address = channel.remoteAddress, address.isLoopback else { return false }
+        return SocketOwner(ofListenerAt: address)?.isOwnUserOrRoot == true
+    }
+
     private func greet(_ channel: any Channel) {
         let mine = generation
         let limit = TimeAmount.milliseconds(Int64(core.options.handshakeTimeoutMilliseconds))
@@ -201,6 +207,10 @@ final class PeerLink {
         }
         phase = .greeting(channel, timeout: timeout)
         channel.closeFuture.assumeIsolated().whenComplete { _ in self.closed(generation: mine) }
+        if core.options.requiresOwnPeers, !Self.reachesOwnUser(channel) {
+            problem = TransportCore.otherUserProblem
+            return channel.close(promise: nil)
+        }
         do {
             try channel.pipeline.syncOperations.addHandler(OutboundConnection(link: self, generation: mine))
             if tls == .offered, let context = core.security?.context {

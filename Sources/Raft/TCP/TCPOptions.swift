@@ -30,6 +30,8 @@ public struct TCPOptions: Hashable, Sendable {
     /// Addresses to dial in place of peers' addresses. The fault harness uses it to give each pair of nodes its own
     /// port.
     public var addressOverrides: [PeerAddress: PeerAddress] = [:]
+    /// Whether every peer must be a process of this user or of root, on this machine.
+    public var requiresOwnPeers = false
 
     public init() {}
 

@@ -2,6 +2,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Raft
+import SocketOwner
 import TLS
 import TextFormats
 
@@ -185,10 +186,17 @@ final class TransportCore {
 
     // MARK: Accepting
 
+    static let otherUserProblem =
+        "it is not a process of this user or root on this machine; start the nodes with --certs or --allow-plain nodes"
+
     private func accept(_ channel: any Channel) -> EventLoopFuture<Void> {
         guard phase == .running, unidentified.count < options.unidentifiedConnectionsMax else {
             logConnectionProblem(
                 "too many connections without a handshake; closing the newest", of: channel, reason: nil)
+            return channel.close()
+        }
+        if options.requiresOwnPeers, SocketOwner(ofClient: channel)?.isOwnUserOrRoot != true {
+            logConnectionProblem("closed a connection", of: channel, reason: Self.otherUserProblem)
             return channel.close()
         }
         let identifier = ObjectIdentifier(channel)

@@ -11,6 +11,7 @@ extension PresentedCredentials {
         self.init()
         fingerprint = request.source.certificate?.fingerprint
         subject = request.source.certificate?.subject
+        isOwnUser = request.source.isOwnUser
         add(request.headers["x-api-key"])
         if let value = request.headers["authorization"], ASCII.equalIgnoringCase(String(value.prefix(7)), "bearer ") {
             add(String(value.dropFirst(7)))

@@ -166,6 +166,7 @@ package struct PeerCatchUp: Sendable {
                 let ids = Set(part.map(\.id))
                 command.storeID = storeID
                 command.revivalTimes = Array(page.revivals.filter { ids.contains($0.id) }.prefix(part.count))
+                command.revivalTimes += page.versions.filter { ids.contains($0.id) }.flatMap(\.presenceTimes)
             }
             try await commit(command)
             rest = rest.dropFirst(part.count)

@@ -20,6 +20,7 @@ struct PeerPageReader {
         /// The peer's store id. Only Mneme stores send it and `revivals`, the times at which removed ids came back.
         var storeID: String?
         var revivals: [PresenceTime] = []
+        var versions: [EarlierVersions] = []
     }
 
     private static let pageDefault = 1_000
@@ -96,6 +97,7 @@ struct PeerPageReader {
         var page = Page(latest: last, storeID: body["store_id"]?.stringValue)
         // Ignore malformed data from the peer, so that it does not block the valid rows.
         page.revivals = (try? BodyFields(body).presenceTimes("revival_times")) ?? []
+        page.versions = (try? BodyFields(body).earlierVersions()) ?? []
         for element in elements {
             // Skip a malformed row for the same reason.
             let memory = try? MemoryFields.memory(BodyFields(element))

@@ -204,6 +204,11 @@ struct PushDelivery: Sendable {
                 writer.key(text: list == .memories || list == .standards ? "revival_times" : "removal_times")
                 writer.raw(times.json.encoded())
             }
+            let versions = list == .memories ? items.compactMap(\.earlierVersions) : []
+            if !versions.isEmpty {
+                writer.key("version_times")
+                writer.raw(versions.json.encoded())
+            }
         }
         writer.endObject()
         return writer.bytes

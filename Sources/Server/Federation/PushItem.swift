@@ -55,6 +55,7 @@ package struct PushItem: Hashable, Sendable {
     var precedingRow: [UInt8]?
     /// When the id was deleted, archived or brought back after a removal, or when the standard was set or cleared.
     var presenceTime: PresenceTime?
+    var earlierVersions: EarlierVersions?
     /// It stands for a purge, of which only Mneme stores hear.
     var isPurge = false
     /// The peer may have the memory under a previous title, which a v0.6.3 node cannot change.

@@ -58,6 +58,7 @@ extension StoreReader {
         var item = PushItem(.memories, change, id: memory.id, json: row.json)
         item.memory = row
         item.presenceTime = try presenceTime(of: memory.id)
+        item.earlierVersions = try earlierVersions(of: memory)
         item.isOutdatedAtPeer = isOutdated
         return item
     }

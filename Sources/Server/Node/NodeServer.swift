@@ -55,6 +55,9 @@ public final class NodeServer: Sendable {
     public func run(
         until stopSignal: AsyncStream<Void>? = nil, ready: (@Sendable (Int) -> Void)? = nil
     ) async throws -> StopReason {
+        if configuration.transportOptions.requiresOwnPeers, let problem = configuration.listen?.exposureProblem {
+            throw ServeConfiguration.Problem(problem)
+        }
         var httpOptions = try makeListenerOptions()
         let tls = try CertificateReloader(configuration, logger: logger)
         httpOptions.allowsPlain = tls.allowsPlainClients
@@ -78,7 +81,7 @@ public final class NodeServer: Sendable {
             disk: logDisk, identity: directory.identity,
             logOptions: directory.storage.budget.fit(configuration.logOptions), machine: machine)
         logger.info("recovered: \(started.summary)")
-        try configuration.checkAuthentication(store, started, logger: logger)
+        configuration.warnIfExposed(store, logger: logger)
 
         let ending = StopSignal(logger: logger)
         let runtime = try NodeRuntime(

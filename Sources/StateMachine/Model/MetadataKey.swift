@@ -52,6 +52,10 @@ package enum MetadataKey {
     package static let minedPath = "mined_path"
     /// The conversation or note that has the text. Only the miner reads the other `mined_` members.
     package static let minedID = "mined_id"
+    /// The keys of the messages in a part of a conversation. They reveal no text.
+    package static let minedKeys = "mined_keys"
+    /// When the export says that the conversation last changed.
+    package static let minedUpdatedAt = "mined_updated_at"
 
     // MARK: Comparison of facts
 

@@ -57,4 +57,8 @@ extension ApplyRule {
     package static let removalsUseOwnTime = trustedTime
     /// The subscriptions of an expired key stay until a `TrimHistoryCommand` removes them.
     static let expirySuspendsWebhooks = trustedTime
+    /// An import stores no erased id.
+    static let importKeepsErasures = trustedTime
+    /// A text that a Mneme store replaces without having known it goes to the archive. See `EarlierVersions`.
+    static let concurrentEditIsArchived = trustedTime
 }

@@ -150,6 +150,11 @@ public struct EndpointError: Error, Hashable, Sendable, CustomStringConvertible 
     /// Why the text is invalid.
     public var reason: String
     public var description: String { "invalid endpoint '\(text)': \(reason)" }
+
+    package init(text: String, reason: String) {
+        self.text = text
+        self.reason = reason
+    }
 }
 
 extension Endpoint {

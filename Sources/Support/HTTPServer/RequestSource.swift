@@ -20,6 +20,8 @@ public struct RequestSource: Hashable, Sendable {
     public var address: String?
     public var isEncrypted: Bool
     public var certificate: Certificate?
+    /// False for a TCP client, unless the kernel confirms that the server's own user or root runs it.
+    public var isOwnUser = true
 
     public init(address: String? = nil, isEncrypted: Bool = false, certificate: Certificate? = nil) {
         // A listener on `::` sees IPv4 clients as IPv4-mapped addresses, so strip that prefix.

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import SocketOwner
 import TLS
 
 /// One client connection. Each request is read, handled and responded to before the next one is processed.
@@ -94,6 +95,7 @@ final class ServerConnection: ChannelDuplexHandler {
         // A reset socket may have no address. It must not get nil, which stands for a Unix socket.
         if set.options.socketPath == nil {
             source = RequestSource(address: context.remoteAddress?.ipAddress ?? "unknown")
+            source.isOwnUser = SocketOwner(ofClient: context.channel)?.isOwnUserOrRoot == true
         }
         inputDeadline = .now() + .seconds(set.options.headTimeoutSeconds)
         set.add(self)

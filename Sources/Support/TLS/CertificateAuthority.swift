@@ -86,6 +86,20 @@ public final class CertificateAuthority {
         return try complete(Self.emptyCertificate(named: name), adding: extensions, valid: valid)
     }
 
+    /// Whether the certificate in `file` is from this CA, is valid now, and has every id and host of the holder.
+    public func hasIssued(_ file: String, to holder: Holder) throws(TLSError) -> Bool {
+        let certificate = try PEMFile.certificates(file, role: "TLS cert")[0]
+        defer { withExtendedLifetime(certificate) { ERR_clear_error() } }
+        let info = CertificateInfo(certificate.pointer)
+        guard X509_verify(certificate.pointer, key) == 1, info.validityProblem == nil else { return false }
+        guard case .node(let numbers, let hosts) = holder else { return true }
+        return Set(numbers).isSubset(of: info.nodes(in: nil))
+            && hosts.allSatisfy { host in
+                X509_check_host(certificate.pointer, host, 0, 0, nil) == 1
+                    || X509_check_ip_asc(certificate.pointer, host, 0) == 1
+            }
+    }
+
     /// Issues a certificate for a new key, with the same names and key usages as the certificate in `file`.
     public func renew(_ file: String, valid: Validity) throws(TLSError) -> Issued {
         let old = try PEMFile.certificates(file, role: "TLS cert")[0]

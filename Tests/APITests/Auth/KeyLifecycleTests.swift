@@ -33,9 +33,11 @@ struct KeyLifecycleTests {
     @Test(arguments: [
         "127.0.0.1": false, "localhost": false, "[::1]": false, "0.0.0.0": true, "::": true, "127.example": true,
     ])
-    func `a node beyond loopback warns until it requires authentication`(host: String, isExposed: Bool) async throws {
-        let configuration = try ServeConfiguration(
+    func `an open node beyond loopback warns until it requires keys`(host: String, isExposed: Bool) async throws {
+        var configuration = try ServeConfiguration(
             flags: ServeFlags(dataDirectory: "none", host: host, port: 0), bootstrap: nil)
+        #expect(!configuration.effectiveAuthOptions.isExposed)
+        configuration.auth.allowsKeyless = true
         let node = try await KeyedNode.withRootKey(configuration.effectiveAuthOptions, ",'gradually':true")
         for warns in [isExposed, false] {
             expectSame(await node.call("GET /cluster/v1/status", by: "root").text.contains("mneme keys require"), warns)

@@ -112,6 +112,7 @@ struct PermissionTableTests {
             'archived':[\(KeyedNode.row("gone", in: "vault", ",'archived_at':\(day),'archive_reason':'r'"))],
             'aliases':[{'entity_id':'m1','alias':'lantern','created_at':\(day)}],
             'standards':[{'namespace':'vault','standard_id':'m3','parent_namespace':'above','updated_at':\(day)}],
+            'restores':true,
             'subscriptions':[{'id':'hook','url':'http://localhost/_ns/x','events':'*','created_by':'owner',
             'namespace_filter':'vault','created_at':\(day)}],
             'pending':[{'id':'wish','action_type':'delete','memory_id':'m2','namespace':'vault','payload':{},

@@ -60,6 +60,7 @@ struct RestrictedKeyTests {
             'link_history':[\(link)],'aliases':[{'entity_id':'\(theirs)','alias':'x','created_at':\(day)}],
             'archived':[\(KeyedNode.row("y", in: "org", ",'archived_at':\(day),'archive_reason':'r'"))],
             'standards':[{'namespace':'org/ops','standard_id':'\(own)','updated_at':\(day)}],
+            'restores':true,
             'subscriptions':[{'id':'h','url':'http://127.0.0.1:1/','events':'*','created_by':'a','created_at':\(day)}]}
             """
         expectSame(await node.expect(200, "POST /cluster/v1/import", lists, by: "a")["errors"]?.arrayValue?.count, 9)

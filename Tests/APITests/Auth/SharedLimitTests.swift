@@ -32,7 +32,7 @@ struct SharedLimitTests {
             {'id':'h\($0)','url':'http://localhost/_ns/x','events':'*','created_by':'red','created_at':\(KeyedNode.day)}
             """
         }
-        let body = "{'memories':[],'subscriptions':[\(rows.joined(separator: ","))]}"
+        let body = "{'memories':[],'restores':true,'subscriptions':[\(rows.joined(separator: ","))]}"
         await node.expect(200, "POST import", body, by: "root")
         await subscribe(201, "red")
         await subscribe(400, "red")

@@ -89,7 +89,9 @@ struct ShardEnvelopeTests {
     }
 
     @Test func `the owner refuses a caller without a key if it requires keys itself`() async throws {
-        let fleet = try await TestFleet(shards: 2, placing: ["eu": "s2"]) { $1.auth.requiresKeys = $0 == "s2" }
+        let fleet = try await TestFleet(shards: 2, placing: ["eu": "s2"]) {
+            $1.auth.sharedKeyHash = $0 == "s2" ? [0] : nil
+        }
         await fleet.node("s1").store(401, in: "eu", by: nil)
         let tool = await fleet.node("s1").rpc("tools/call", "'name':'memory_store','arguments':\(Self.memory)", by: nil)
         #expect(tool.json["result"]?["isError"] == true && tool.text.contains(OperationError.unauthenticatedMessage))

@@ -69,7 +69,14 @@ import Testing
         let body = try await exported("records")
         try await node.expect(202, "POST /api/v2/erase", "{'space':['org','eu'],'key':'k','wait_ms':0}")
         try await lose(loss)
-        try await expectRefusalAndThenWarning(body, counting: "SELECT version FROM records")
+        func count() throws -> Int {
+            try ["s1", "s2"].flatMap { try node.column("SELECT version FROM records", on: $0) }.count
+        }
+        let errors = try await node.expect(200, "POST import", body)["errors"]
+        #expect(errors?.text.contains("may have been erased") == true)
+        #expect(try count() == 0)
+        expectSame(try await node.expect(200, "POST import?all_records=true", body)["errors"], [])
+        #expect(try count() == 1)
     }
 
     @Test(arguments: Loss.allCases)

@@ -42,7 +42,8 @@ import Testing
             await single.expect(
                 201, "POST namespaces", "{'namespace':'\(pattern)','governance':{'write':'approve'}}", by: nil)
         }
-        let response = await fleet["s3"].send("POST", "/api/v1/import", json: single.call("GET export", by: nil).text)
+        let backup = await single.call("GET export", by: nil).json.adding("restores", true)
+        let response = await fleet["s3"].send("POST", "/api/v1/import", json: backup.text)
         expectSame(response.json["errors"]?.arrayValue?.map { $0.text.contains("'org/**' spans") }, [true, true])
         expectSame(try node.column("SELECT namespace FROM standards", on: "s1"), ["home/**"])
     }

@@ -23,7 +23,8 @@ import Testing
         try await node.store("earlier", by: "eve")
         let request = try await node.store("waits", "'ttl_secs':60", by: "eve")
         let (file, new) = (try await node.get("export"), try PolicyNode(isLocal: true))
-        for _ in 0..<2 { expectSame(try await new.expect(200, "POST import", file.text)["errors"], []) }
+        let backup = file.adding("restores", true).text
+        for _ in 0..<2 { expectSame(try await new.expect(200, "POST import", backup)["errors"], []) }
         let again = try await new.get("export")
         let lists =
             "memories links aliases archived pending subscriptions set_lives archived_links link_history standards"

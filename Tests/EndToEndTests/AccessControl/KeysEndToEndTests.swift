@@ -59,11 +59,11 @@ extension ProcessFixture {
                 """)
             nodes[0].child.send(SIGKILL)
             _ = await nodes[0].ended()
-            let again = try fixture.serve(1, "--require-keys")
+            let again = try fixture.serve(1, "")
             try await waitUntil("node 1 is back") { again.text.contains("ready") }
             try await fixture.shell("mneme keys list | grep -c revoked | grep 2")
             let third = try fixture.serve(
-                3, "--require-keys --join \(fixture.http(1)) --raft-port \(fixture.raftPort(3))",
+                3, "--join \(fixture.http(1)) --raft-port \(fixture.raftPort(3))",
                 before: "export MNEME_API_KEY=$(cat admin.key); exec")
             try await waitUntil("node 3 has joined") { third.text.contains("ready") }
             try await fixture.shell("mneme list --endpoints \(fixture.http(3)) | grep open")
@@ -160,20 +160,19 @@ extension ProcessFixture {
             try await fixture.shell(
                 #"""
                 serve="mneme serve --exit-with-parent --segment-bytes 9437184 --port 0"
-                fails 'would be open.*while this node was down' $serve --require-keys
                 fails 'cannot read none' $serve --api-key-file none
                 for name in '*' ops,hr; do fails 'repeat --in' mneme keys create --agent a --may read --in "$name"; done
                 : > empty; fails 'empty is empty' $serve --api-key-file empty
                 printf 'a\nb\n' > two; fails 'two must hold one key' $serve --api-key-file two
                 fails 'neither an IP address' $serve --sync-from 127.0.0.1:9077
                 ln -s '\#(MnemeProcess.executable)' ai-memory
-                former() { env -u AI_MEMORY_NO_CONFIG HOME="$PWD" ./ai-memory ${serve#mneme} --require-keys; }
+                former() { env -u AI_MEMORY_NO_CONFIG HOME="$PWD" ./ai-memory ${serve#mneme}; }
                 config=.config/ai-memory/config.toml
                 mkdir -p $config; fails 'may hold an api_key' former
                 rmdir $config; echo '"api_key" = ""' > $config; fails 'config.toml is empty' former
                 printf 'single\r\n' > admin.key
                 """#)
-            let node = try fixture.serve(1, "--require-keys --api-key-file admin.key")
+            let node = try fixture.serve(1, "--api-key-file admin.key")
             try await waitUntil("the node serves") { node.text.contains("ready") }
             try await fixture.shell(
                 #"""

@@ -31,13 +31,17 @@ struct NamespaceErasureTests {
             """#)
     }
 
-    @Test func `a copy in another namespace is named`() async throws {
+    @Test func `a copy in another namespace is erased, or named if it has changed`() async throws {
         try await HookMemoryTests().shell(
             """
             mneme remember -n users/ann quokka
             mneme promote $(holder quokka) --to-namespace users
-            says 'not erased: .* derived' mneme erase --namespace users/ann --yes
-            grep $(holder quokka) said
+            mneme remember -n users/ann wombat
+            copy=$(mneme promote $(holder wombat) --to-namespace users --json | jq -r .clone_id)
+            mneme update $copy -c numbat
+            says 'also erased: .* a copy' mneme erase --namespace users/ann --yes
+            grep "not erased: $copy, .* derived" said
+            lacks quokka ~/n1
             """)
     }
 

@@ -43,14 +43,4 @@ struct CopyBetweenStoresTests {
             says 8080 b list; [ $(b export | jq '.archived | length') = 0 ]
             """#)
     }
-
-    @Test func `the sync daemon says first that it sends every namespace`() async throws {
-        try await shell(
-            #"""
-            says 'every namespace' mneme sync-daemon --help
-            $executable sync-daemon --peers $peer --endpoints $peer 2> log & daemon=$!
-            for _ in $(seq 300); do [ -s log ] && break; sleep 0.1; done; kill $daemon
-            head -1 log | grep 'every namespace.*no correction or removal'
-            """#)
-    }
 }

@@ -114,9 +114,9 @@ struct NoteCommandTests {
             mneme mine . --include-ignored --json | jq -e '.created == 2 and .ignored == []'
             fails 'stored by an earlier run: 1' mneme mine docs/inner
             grep "own.md ($(holder inner/own))" said
-            echo damaged > .git/HEAD
-            says 'Git ignores, not read: 3' mneme mine docs
             fails 'cannot tell which files' env PATH=/nowhere "$executable" mine docs
+            echo damaged > .git/HEAD
+            fails 'cannot tell which files' mneme mine docs
             """#)
     }
 

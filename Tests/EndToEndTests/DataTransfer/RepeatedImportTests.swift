@@ -10,13 +10,14 @@ struct RepeatedImportTests {
             archived=$(holder numbat)
             mneme forget $archived
             mneme export > all.json
-            mneme erase $(holder quokka) $archived
+            mneme erase $archived
+            mneme delete $(holder quokka)
             mneme forget $(holder wombat)
             says 'created 0, replaced 0, unchanged 1, skipped 2' mneme import all.json --skip-removed
             grep '0 errors' said
-            lacks 'uokka\|umbat' ~/n1
-            says "brought back 'quokka' in shop .*deleted or erased" mneme import all.json
-            grep "brought back 'numbat'" said
+            says "brought back 'quokka' in shop .*deleted" mneme import all.json
+            grep "$archived.*erased here" said
+            lacks 'umbat' ~/n1
             grep "brought back 'wombat' in shop .*forgotten" said
             grep 'created 2' said
             mneme import all.json 2>&1 | lacks 'brought back'
@@ -47,7 +48,7 @@ struct RepeatedImportTests {
     }
 
     @Test(arguments: ["mneme erase --namespace users/ann --yes", "mneme records erase users/ann drink --yes"])
-    func `erased records are left out on request, or cause a warning`(erase: String) async throws {
+    func `erased records are left out unless a flag asks for them`(erase: String) async throws {
         try await HookMemoryTests().shell(
             #"""
             mneme records put users/ann drink '"quokka"'
@@ -59,10 +60,10 @@ struct RepeatedImportTests {
             mneme import all.json 2>&1 | lacks warning
             mneme records delete shop hours
             \#(erase)
-            says 'records: created 1, replaced 0, unchanged 1, skipped 1' mneme import all.json --skip-removed
+            says 'records: created 1, replaced 0, unchanged 1, skipped 1' mneme import all.json
             grep 'records were erased in users.* were left out' said
             lacks quokka ~/n1
-            says 'records were erased in users.* may be back' mneme import all.json
+            says 'records: created 1' mneme import all.json --all-records
             mneme import all.json 2>&1 | lacks warning
             """#)
     }
@@ -99,11 +100,10 @@ struct RepeatedImportTests {
             mneme records erase users/ann drink --yes
             mneme records put users/ann drink '"tea"'
             for rule in newer replace; do
-              says 'were left out' mneme import all.json --skip-removed --on-conflict $rule
+              says 'were left out' mneme import all.json --on-conflict $rule
             done
             lacks quokka ~/n1
-            mneme import all.json 2>&1 | lacks warning
-            says 'may be back' mneme import all.json --on-conflict replace
+            says 'records: created 0, replaced 1' mneme import all.json --on-conflict replace --all-records
             """#)
     }
 

@@ -297,7 +297,7 @@ struct HookMemoryTests {
         try await shell(
             """
             mneme remember Hello; say user swordfish; say assistant Noted; capture; mneme export > all.json
-            mneme records erase shop --no-wait; ln -s '\(MnemeProcess.executable)' ai-memory
+            mneme records delete shop mneme.project; ln -s '\(MnemeProcess.executable)' ai-memory
             ./ai-memory import < all.json; mneme records get shop mneme.project; mneme export | grep -c captured/
             sed s/mneme.project/other/ all.json | fails 'has records' ./ai-memory import
             """)

@@ -79,7 +79,8 @@ import Testing
     @Test func `the advertised address does not change the listen address`() async throws {
         try await ProcessFixture.run { fixture in
             let lines: [String] = [
-                "", "--advertise 127.0.0.2:\(fixture.raftPort(1))", "--advertise 192.0.2.1:\(fixture.raftPort(0))",
+                "", "--advertise 127.0.0.2:\(fixture.raftPort(1))",
+                "--advertise 192.0.2.1:\(fixture.raftPort(0)) --allow-plain nodes",
                 "--raft-host 127.0.0.1",
             ]
             for words in lines {

@@ -37,7 +37,7 @@ import Testing
                 try await fixture.expect(0, "fleet status --check \(at(1))", says: "org/eu/**  all      s3")
                 try await fixture.expect(
                     0, "fleet backup saved \(at(2))", says: "0 memories at epoch 2", "1 memories at epoch 2")
-                #expect(try fixture.names(in: "saved") == ["fleet.json", "s1.tar", "s2.tar", "s3.tar"])
+                #expect(try fixture.names(in: "saved") == [".gitignore", "fleet.json", "s1.tar", "s2.tar", "s3.tar"])
                 // The backup has released its hold.
                 try await fixture.expect(0, "fleet place org/us --shard s2 \(at(1))")
             }
@@ -56,7 +56,7 @@ import Testing
             try await fixture.expect(0, "fleet add eu \(fixture.http(2)) \(root)", says: "now s1", "eu is in the fleet")
             try await fixture.expect(0, "fleet move org/eu --to eu \(root)")
             try await fixture.expect(0, "fleet backup saved \(root)")
-            try await fixture.expect(0, "backup one.tar \(root)", says: "only the shard s1")
+            try await fixture.expect(1, "backup one.tar \(root)", says: "--shard s1")
 
             second.child.send(SIGKILL)
             _ = await second.ended()

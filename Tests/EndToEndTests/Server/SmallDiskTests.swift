@@ -73,7 +73,7 @@ import Testing
                 }
             }
             await node.stop()
-            #expect(node.process.text.contains("storage budget for 80 MiB of disk space: database 0 of"))
+            #expect(node.process.text.contains("storage budget for 79 MiB of disk space: database 0 of"))
         }
     }
 
@@ -138,7 +138,9 @@ import Testing
             let done = try await recover(from: real.cluster.endpoints[leader])
             try #require(done.exit == .code(0), "\(done.text)")
             #expect(
-                try FileManager.default.contentsOfDirectory(atPath: disks[index].path).sorted() == ["damaged-1", "log"])
+                try FileManager.default.contentsOfDirectory(atPath: disks[index].path).sorted() == [
+                    ".gitignore", "damaged-1", "log",
+                ])
             let node = try await SingleNode.start(data: member.dataDirectory, output: member.directory + "/new.log")
             try await waitUntil("the new node votes") {
                 try await real.client.members(first: leader).member(4)?.role == "voter"

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from processes import ROOT, Node, Sandbox  # noqa: E402
+from processes import ROOT, Node, Sandbox, free_port  # noqa: E402
 
 
 class OtherServer(http.server.BaseHTTPRequestHandler):
@@ -61,6 +61,55 @@ def a_child_keeps_the_saved_key_from_other_servers(sandbox: Sandbox) -> None:
     script = f'"$0" connection remove work; "$0" list --endpoints={other}'
     sandbox.attempt("lease", "run", "x", "--", "sh", "-c", script, sandbox.mneme)
     assert set(OtherServer.keys) == {None}
+
+
+def a_key_that_the_user_gave_is_not_limited(sandbox: Sandbox) -> None:
+    stage, other = start_node(sandbox), start_other_server()
+    (sandbox.home / "key").write_text("shared")
+    live = Node(sandbox, f"--api-key-file={sandbox.home}/key")
+    sandbox.run("connection", "add", "stage", f"--endpoints={stage.endpoint}", "--api-key=shared")
+    run = ["lease", "run", "x", "--connection=stage", "--", "env", "-u", "MNEME_LEASE", sandbox.mneme, "list"]
+    refusal = sandbox.attempt(*run, f"--endpoints={live.endpoint}").stderr
+    assert f"was saved for {stage.endpoint}" in refusal and "--api-key" in refusal, refusal
+    sandbox.run(*run, f"--endpoints={live.endpoint}", "--api-key=shared", attempts=20)
+    sandbox.environment["MNEME_API_KEY"] = "shared"
+    OtherServer.keys.clear()
+    sandbox.attempt(*run, f"--endpoints={other}")
+    assert set(OtherServer.keys) == {"shared"}
+
+
+def an_enclosing_lease_guards_under_any_address_of_its_cluster(sandbox: Sandbox) -> None:
+    node, other = Node(sandbox, "--host=0.0.0.0", port=free_port()), start_node(sandbox)
+    sandbox.run("list", f"--endpoints={node.endpoint}", attempts=20)
+    sandbox.run("connection", "add", "other", f"--endpoints={other.endpoint}")
+    outer = ["lease", "run", "outer", f"--endpoints={node.endpoint}", "--"]
+    alias = f"--endpoints=127.0.0.2:{node.port}"
+    for store, expected in (
+        (f"--endpoints=localhost:{node.port}", ["inner", "outer"]), (alias, ["inner", "outer"]),
+        (f"--endpoints={other.endpoint}", ["inner"]), ("--connection=other", ["inner"]),
+    ):
+        leases = sandbox.run(*outer, sandbox.mneme, "lease", "run", "inner", store, "--", "printenv", "MNEME_LEASE")
+        assert re.findall(r"(\w+)/", leases) == expected, (store, leases)
+    script = f'"$0" lease release "$MNEME_LEASE"; "$0" lease run inner {alias} -- touch ran'
+    done = sandbox.attempt(*outer, "sh", "-c", script, sandbox.mneme)
+    assert done.returncode == 75 and not (sandbox.home / "ran").exists(), done
+
+
+def advice_names_its_file_and_store_as_one_word_each(sandbox: Sandbox) -> None:
+    node = start_node(sandbox)
+    sandbox.run("connection", "add", "work", f"--endpoints={node.endpoint}")
+    sandbox.run("backup", "last week.tar", "--connection=work")
+    advice = sandbox.attempt("import", "last week.tar", "--connection=work").stderr
+    assert "--from 'last week.tar'" in advice and "mneme import - --connection work" in advice, advice
+    row = {"id": "note`id`", "content": "text", "namespace": "shop"}
+    (sandbox.home / "row.jsonl").write_text(json.dumps(row))
+    sandbox.run("import", "row.jsonl", "--connection=work")
+    call = {"name": "forget", "arguments": {"id": row["id"]}}
+    done = subprocess.run(
+        [sandbox.mneme, "mcp", "--profile=agent", "--namespace=shop", "--connection=work"], env=sandbox.environment,
+        input=json.dumps({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call}) + "\n",
+        capture_output=True, text=True)
+    assert "mneme revert 'note`id`'" in done.stdout, done
 
 
 def printed_commands_erase_what_they_name(sandbox: Sandbox) -> None:
@@ -142,6 +191,8 @@ def a_hung_node_costs_a_relay_one_timeout(sandbox: Sandbox) -> None:
 CASES: list[Callable[[Sandbox], None]] = [
     a_child_keeps_the_saved_key_from_other_servers, printed_commands_erase_what_they_name, one_cause_has_one_message,
     a_hook_has_the_directories_of_its_entry, a_hung_node_costs_a_relay_one_timeout,
+    a_key_that_the_user_gave_is_not_limited, an_enclosing_lease_guards_under_any_address_of_its_cluster,
+    advice_names_its_file_and_store_as_one_word_each,
 ]
 
 if __name__ == "__main__":

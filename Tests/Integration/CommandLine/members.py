@@ -2,7 +2,9 @@
 
 import json
 import os
+import random
 import re
+import shutil
 import sys
 import time
 import unittest
@@ -102,7 +104,7 @@ class IgnoredFiles(Team):
         plan = json.loads(self.ada.prepare(f"{prefix} mneme mine {command} --dry-run --json"))
         return sorted(row["title"] for row in plan["memories"])
 
-    def test_a_folder_whose_new_files_are_ignored_is_chosen(self):
+    def test_a_folder_whose_notes_are_all_ignored_is_chosen(self):
         write(self.ada.clone, {"notes/a.md": "a", "notes/deep/b.md": "b"})
         for rules in "notes/", "notes/*\n!notes/.gitkeep", "/notes/**":
             write(self.ada.clone, {".gitignore": rules})
@@ -114,6 +116,34 @@ class IgnoredFiles(Team):
         self.assertEqual(self.mined("notes"), ["a"])
         write(self.ada.clone, {".gitignore": "notes/*\n!notes/public/\n", "notes/public/c.md": "c"})
         self.assertEqual(self.mined("notes"), ["c"])
+        for rules in "notes/*\n!notes/a.md\n", "*\n!*/\n!a.*\n":
+            write(self.ada.clone, {".gitignore": rules})
+            self.assertEqual(self.mined("notes"), ["a"], rules)
+
+    def test_random_trees_agree_with_git_status(self):
+        rng = random.Random(1)
+        folders = ["", "x/", "x/y/", "Z z/"]
+        patterns = ["*", "*/", "*.md", "a.md", "/b.md", "x/", "x/*", "y", "**/y/*", "Z z/", "[ab].md", "c*", "x/**"]
+        outcomes = set()
+        for _ in range(40):
+            shutil.rmtree(self.ada.clone / "tree", ignore_errors=True)
+            notes = [f"tree/{folder}{name}.md" for folder in folders for name in "abc" if rng.random() < 0.6]
+            write(self.ada.clone, {note: f"# {note}\n" for note in notes})
+            for folder in ["", *(f"tree/{folder}" for folder in rng.sample(folders, 2))]:
+                rules = [rng.choice(["", "", "!"]) + rng.choice(patterns) for _ in range(rng.randint(0, 3))]
+                write(self.ada.clone, {f"{folder}.gitignore": "\n".join(rules)})
+            status = self.ada.prepare("git status --ignored --untracked-files=all --porcelain -z | tr '\\0' '\\n'")
+            kept = sorted(note for note in notes if f"!! {note}" not in status.splitlines())
+            self.assertEqual(self.mined("tree"), kept or sorted(notes), status)
+            outcomes.add((bool(kept), len(kept) < len(notes)))
+        self.assertEqual(outcomes, {(False, True), (True, True), (True, False)})
+
+    def test_the_variables_of_the_caller_change_nothing(self):
+        write(self.ada.clone, {"notes/a.md": "a", "docs/private.md": "private"})
+        (self.ada.clone / "docs/link.md").symlink_to("private.md")
+        for variable in "GIT_LITERAL_PATHSPECS=1", "GIT_ICASE_PATHSPECS=1", "GIT_INDEX_FILE=none", "GIT_COMMON_DIR=/":
+            self.assertEqual(len(self.mined("docs", variable)), 3, variable)
+            self.assertEqual(self.mined("notes", variable), ["a"], variable)
 
     def test_no_program_of_the_repository_runs(self):
         # The index has an ignore file that only a fetch could provide.
@@ -131,20 +161,28 @@ class IgnoredFiles(Team):
         files = {"docs/.gitignore": "b.md", "docs/a.md": "a", "docs/b.md": "b", "c.md": "c"}
         write(self.ada.clone, files | {".git/info/exclude": "c.md"})
         (self.ada.clone / "d.md").symlink_to("docs/b.md")
-        other_owner = "GIT_TEST_ASSUME_DIFFERENT_OWNER=1"
+        # Mneme does not pass such a variable on.
+        git = f'#!/bin/sh\nGIT_TEST_ASSUME_DIFFERENT_OWNER=1 exec {shutil.which("git")} "$@"\n'
+        write(self.ada.home, {"bin/git": git})
+        (self.ada.home / "bin/git").chmod(0o755)
+        other_owner = "PATH=~/bin:$PATH"
         self.assertEqual(self.mined(".", other_owner), ["a"])
         write(self.ada.clone, {".gitignore": "*.pyc", "../excluded": "e.md", "e.md": "e"})
         self.ada.prepare("git config core.excludesFile '~/ada/excluded'")
         self.assertEqual(self.mined(".", other_owner), ["a"])
         self.assertEqual(self.mined("docs", other_owner), ["a"])
+        write(self.ada.clone, {".gitignore": "todo.md", "TODO.md": "todo"})
+        self.ada.prepare("git config core.ignoreCase true")
+        self.assertEqual(self.mined(".", other_owner), ["a"])
         write(self.ada.clone.parent / "linked", {"c.md": "c"})
         self.assertNotIn("c", self.mined("../linked", other_owner))
 
-    def test_without_git_an_ignore_file_at_any_depth_is_an_error(self):
-        self.ada.prepare("git rm -q .gitignore; mkdir ~/bin; ln -s $(type -p mneme env) ~/bin")
-        self.assertEqual(len(self.mined("docs", "PATH=~/bin")), 3)
-        write(self.ada.clone, {"docs/deep/.gitignore": "b.md", "docs/deep/b.md": "b"})
-        self.assertIn("--include-ignored", self.output(self.ada, "PATH=~/bin mneme mine . --dry-run", status=1))
+    def test_a_failure_of_git_stops_the_command(self):
+        self.ada.prepare("mkdir ~/bin; ln -s $(type -p mneme env) ~/bin")
+        self.assertIn("--include-ignored", self.output(self.ada, "PATH=~/bin mneme mine docs --dry-run", status=1))
+        write(self.ada.clone, {".git/index": "damaged"})
+        self.assertIn("--include-ignored", self.output(self.ada, "mneme mine docs --dry-run", status=1))
+        self.assertEqual(len(self.mined("docs --include-ignored")), 3)
 
 
 class Lists(Team):
@@ -262,10 +300,10 @@ class ImportsWithPeers(Team):
         return ["--quorum-writes=1", f"--quorum-peers=http://127.0.0.1:{free_port()}"]
 
     def test_only_a_memory_that_came_back_gets_the_warning(self):
-        row = self.call("POST", "/api/v1/memories", {"namespace": "secret", "title": "Key", "content": "erased"})
+        row = self.call("POST", "/api/v1/memories", {"namespace": "secret", "title": "Key", "content": "deleted"})
         file = self.sandbox.home / "export.json"
         file.write_text(self.sandbox.run("export", "-n", "secret"))
-        self.call("POST", f"/api/v2/memories/{row['id']}/erase", {"wait_ms": 0})
+        self.call("DELETE", f"/api/v1/memories/{row['id']}")
         self.assertNotIn("federation peer", self.output(self.ada, f"mneme import {file}", status=1))
         allowed = self.sandbox.attempt("import", str(file))
         self.assertIn("federation peer", allowed.stdout + allowed.stderr)

@@ -17,6 +17,8 @@ from processes import Cluster, Node, Sandbox, request, until  # noqa: E402
 
 EMULATED = 2
 SECONDS = 300
+# The emulator does not pass on the kernel's report of who owns a socket.
+FLAGS = ["--election-timeout-ms=4000", "--allow-keyless", "--allow-plain=nodes"]
 # Each text, by a word that must find it.
 TEXTS = {
     "Tuesdays": "We deploy on Tuesdays",
@@ -108,7 +110,7 @@ def main() -> None:
     native, models, *emulator = sys.argv[1:]
     with Sandbox(mneme=native) as sandbox:
         write_launcher(sandbox, emulator)
-        cluster = Cluster(sandbox, [["--election-timeout-ms=4000"]] * 3, models=str(Path(models).resolve()))
+        cluster = Cluster(sandbox, [FLAGS] * 3, models=str(Path(models).resolve()))
         wait_until_ready(cluster)
         assert Path(f"/proc/{cluster.nodes[EMULATED].child.pid}/exe").samefile(emulator[0])
         stored: dict[str, set[str]] = {word: set() for word in TEXTS}

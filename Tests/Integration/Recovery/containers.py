@@ -357,13 +357,16 @@ class Project(Supervisor):
 
     def services(self) -> dict[int, Manifest]:
         services = json.loads(self.site.tool("docker-compose", "config", "--format=json"))["services"]
+        # The nodes depend on this service, and see its volume under another path.
+        command = [word.replace("/var/lib/mneme/", "") for word in services.pop("certs")["command"]]
+        self.site.call(command, 1, {})
         return {int(name.removeprefix("mneme-")): service for name, service in services.items()}
 
     def up(self, *names: str) -> None:
         services = {number: one for number, one in self.services().items() if not names or f"mneme-{number}" in names}
         for number, service in services.items():
             words = service["entrypoint"] + service["command"]
-            words = [word.replace("/run/secrets/mneme-key", "key") for word in words]
+            words = [word.replace("/run/secrets/mneme-key", "key").replace("/etc/mneme/", "") for word in words]
             if number not in self.running:
                 self.start(number, Container(words[1:], service["environment"]))
         for number, service in services.items():
@@ -391,12 +394,12 @@ def try_compose(site: Site) -> None:
     project.start(2, project.lose_volume(2))
     project.wait_for_log(2, "waiting to join")
     project.follow("Replace a container")
-    project.expect({1: 1, 2: 4, 3: 3}, "first")
+    project.expect({1: 1, 2: 102, 3: 3}, "first")
     with open(site.path / ".env", "a") as settings:
         print("MNEME_IF_LOST=replace", file=settings)
     project.lose_volume(3)
     project.up()
-    project.expect({1: 1, 2: 4, 3: 5}, "first")
+    project.expect({1: 1, 2: 102, 3: 103}, "first")
     passed("compose: a node that lost its volume is replaced, once that is allowed")
 
     project.follow("Back up the containers")
@@ -404,7 +407,7 @@ def try_compose(site: Site) -> None:
     project.lose_volume(1)
     project.lose_volume(3)
     project.follow("Restart from a surviving container")
-    project.expect({1: 1, 2: 4, 3: 3}, "second")
+    project.expect({1: 1, 2: 102, 3: 3}, "second")
     passed("compose: a survivor becomes three nodes")
 
     project.follow("Restore the containers")

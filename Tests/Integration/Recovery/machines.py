@@ -47,7 +47,7 @@ class Machines:
         self.key = {"MNEME_API_KEY": shared}
         for node in (1, 2, 3):
             self.serve(node, [
-                "serve", "--data-dir=/var/lib/mneme", f"--certs=mneme-certs/node-{node}", "--require-keys",
+                "serve", "--data-dir=/var/lib/mneme", f"--certs=mneme-certs/node-{node}",
                 "--api-key-file=key", "--require-client-cert", f"--host=10.0.0.{node}", *PEERS])
         created = until("a key", lambda: self.call(1, ["keys", "create", "--agent=ada", "--may=admin"]))
         self.key = {"MNEME_API_KEY": created.strip()}
@@ -81,7 +81,7 @@ def main() -> None:
         shutil.rmtree(site.disk(4))
         site.call(["certs", "create", "--nodes=5=10.0.0.4"], 0, {})
         machines.serve(4, [
-            "serve", "--data-dir=/var/lib/mneme", "--certs=mneme-certs/node-5", "--require-keys", "--host=10.0.0.4",
+            "serve", "--data-dir=/var/lib/mneme", "--certs=mneme-certs/node-5", "--host=10.0.0.4",
             "--raft-port=9177", "--join=https://10.0.0.1:9077", "--replaces=4"])
         expect_cluster(site, machines.call, {1: 1, 2: 2, 4: 5}, "first")
         # Members dial a removed node for some more seconds, and get the certificate of its replacement.

@@ -30,6 +30,38 @@ import Testing
         }
     }
 
+    @Test func `an import that an erasure has overtaken stores nothing, and makes the nodes scrub again`() throws {
+        try expectRule(from: FeatureLevel.trustedTime) { test in
+            try test.apply(.store(storing("a")))
+            let row = try #require(try test.memory("a"))
+            try test.apply(.erase(EraseCommand(id: "a")))
+            let archived = ImportedArchive(memory: row, archivedAt: time(1), reason: "forget")
+            let rows = ImportCommand(memories: [ImportedMemory(row)], archived: [archived], at: time(1))
+            try test.apply(.mergeRows(MergeRowsCommand(rows: rows, rule: .replace)))
+            return try ["memories", "archive", "erasures"].map(test.count) == [0, 0, 2]
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a text that a Mneme store replaces is archived unless that store has had it`(isKnown: Bool) throws {
+        for level in [FeatureLevel.trustedTime - 1, FeatureLevel.trustedTime] {
+            let test = try TestStore()
+            try test.raise(to: level)
+            try test.apply(.store(storing("a")))
+            var edited = try #require(try test.memory("a"))
+            let times = [time(9)] + (isKnown ? [edited.updatedAt] : [])
+            edited.content = "edited at the peer"
+            edited.updatedAt = time(9)
+            var push = PushCommand(sender: "peer", at: time(10))
+            push.storeID = "other"
+            push.memories = [ImportedMemory(edited)]
+            push.revivalTimes = EarlierVersions(id: "a", times: times.compactMap { Timestamp.parse($0) }).presenceTimes
+            try test.apply(.push(push))
+            #expect(try test.memory("a")?.content == edited.content)
+            #expect(try test.count("archive") == (level == FeatureLevel.trustedTime && !isKnown ? 1 : 0))
+        }
+    }
+
     @Test func `a peer's deletion removes a memory that a merge archived`() throws {
         try expectRule(from: FeatureLevel.mergeAndAuthFixes) { test in
             try deleteMergedMemoryAtPeer(test)

@@ -221,6 +221,29 @@ def test_the_timeout_ends_a_slow_response(start: bytes, transport: str, monkeypa
         assert server.result()
 
 
+def test_a_saved_key_goes_only_to_its_endpoints(tmp_path: Path, node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    keyed = Node(tmp_path, *free_ports(1))
+    try:
+        key = json.loads(mneme("keys", "create", "--json", "--endpoints", keyed.url, "--agent=a", "--may=admin"))["secret"]
+
+        def inherit(url: str) -> None:
+            mneme("connection", "add", "work", "--endpoints", url, "--api-key", key)
+            scope = mneme("lease", "run", "x", "--connection=work", "--", "printenv", "MNEME_SAVED_FOR")
+            monkeypatch.setenv("MNEME_SAVED_FOR", scope.strip())
+            monkeypatch.setenv("MNEME_API_KEY", key)
+
+        inherit(keyed.url)
+        assert mnemedb.connect(keyed.url.replace("127.0.0.1", "localhost")).list() == []
+        monkeypatch.delenv("MNEME_API_KEY")
+        inherit(node.url)
+        with pytest.raises(mnemedb.PermissionDenied, match=r"was saved for .* key="):
+            mnemedb.connect(keyed.url).list()
+        assert mnemedb.connect(keyed.url, key=key).list() == []
+    finally:
+        keyed.kill()
+
+
 def test_a_key_file_is_read_again_after_a_refusal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     node, file = Node(tmp_path, *free_ports(1)), tmp_path / "key"
     try:

@@ -63,6 +63,7 @@ def test_what_was_left_is_named(db: Client, caplog: pytest.LogCaptureFixture) ->
     db.update(moved, namespace="team")
     source = db.remember("source", namespace=namespace).id
     mneme("promote", source, "--to-namespace", "users", "--endpoints", db.endpoints[0])
+    db.update(db.list(namespace="users")[0].id, content="changed")
     db.remember("escaped", namespace="users/ann%40example.com")
     db.records.put(["langgraph", "store", "users", "ann@example.com"], "k", 1)
 

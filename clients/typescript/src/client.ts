@@ -73,12 +73,15 @@ export function connect(
   urls: string | readonly string[] = process.env.MNEME_ENDPOINTS ?? "", options: ConnectOptions = {},
 ): Client {
   fields(options, `${CLIENT} key ca cert certs`);
-  return new Client(new Session(new Cluster(parseEndpoints(urls, options), new Credentials(options.key)), options));
+  const endpoints = parseEndpoints(urls, options);
+  const credentials = new Credentials(endpoints.map((endpoint) => endpoint.name), options.key);
+  return new Client(new Session(new Cluster(endpoints, credentials), options));
 }
 
 /** Returns a client for the store in a directory, which processes may share. Its node starts whenever it is needed. */
 export async function open(path: string, options: OpenOptions = {}): Promise<Client> {
-  return started(new LocalNode(path, fields(options, `${CLIENT} executable`).executable), options, usableCredentials());
+  const node = new LocalNode(path, fields(options, `${CLIENT} executable`).executable);
+  return started(node, options, usableCredentials(node));
 }
 
 /** Returns a client for a new store, which is removed at `close` or when this process ends. */
@@ -91,10 +94,14 @@ export async function stop(path: string, options: Pick<OpenOptions, "executable"
   await new LocalNode(path, fields(options, "executable").executable).stop();
 }
 
+function addressOf(node: LocalNode): string {
+  return `unix:${node.directory}/node.sock`;
+}
+
 /** The key of the environment may be meant for another store, and most directories need none. */
-function usableCredentials(): Credentials | undefined {
+function usableCredentials(node: LocalNode): Credentials | undefined {
   try {
-    return new Credentials();
+    return new Credentials([addressOf(node)]);
   } catch {
     return undefined;
   }
@@ -107,6 +114,6 @@ async function started(node: LocalNode, options: ClientOptions, credentials?: Cr
     await node.close();
     throw error;
   }
-  const endpoint = new Endpoint(`unix:${node.directory}/node.sock`);
+  const endpoint = new Endpoint(addressOf(node));
   return new Client(new Session(new Cluster([endpoint], credentials, node), options));
 }

@@ -6,9 +6,18 @@ import { readUtf8 } from "./files.js";
 export class Credentials {
   #key: string;
   readonly #file?: string;
+  /** Why the key of the environment is not sent. */
+  readonly withheld?: string;
 
-  constructor(key = process.env.MNEME_API_KEY?.trim() || undefined) {
+  /** A key that `mneme` took from a saved connection goes only to the endpoints of that connection. */
+  constructor(endpoints: readonly string[], given?: string) {
     const file = process.env.MNEME_API_KEY_FILE;
+    let key = given ?? (process.env.MNEME_API_KEY?.trim() || undefined);
+    const saved = given === undefined && key ? savedEndpoints(key) : undefined;
+    if (saved && !endpoints.every((endpoint) => saved.split(",").map(address).includes(address(endpoint)))) {
+      this.withheld = `the key in MNEME_API_KEY was saved for ${saved}, and was not sent; pass one as the option key`;
+      key = "";
+    }
     this.#key = key?.trim() ?? "";
     if (/[^ -~]/.test(this.#key)) throw new TypeError("key must be one line of ASCII characters");
     if (key === undefined && file) this.#file = resolve(file);
@@ -32,4 +41,20 @@ export class Credentials {
       throw new PermissionDenied(`cannot use MNEME_API_KEY_FILE: ${code ?? message}`, 401);
     }
   }
+}
+
+/** `MNEME_SAVED_FOR` has the 32-bit FNV-1a of a saved key, a space and its endpoints. */
+function savedEndpoints(key: string): string | undefined {
+  const checksum = [...key].reduce((sum, character) => Math.imul(sum ^ character.charCodeAt(0), 0x01000193), 0x811c9dc5);
+  const prefix = `${checksum >>> 0} `;
+  const scope = process.env.MNEME_SAVED_FOR;
+  return scope?.startsWith(prefix) ? scope.slice(prefix.length) : undefined;
+}
+
+/** Removes the differences of spelling. */
+function address(endpoint: string): string {
+  if (endpoint.startsWith("unix:")) return endpoint;
+  const url = new URL(endpoint.includes("://") ? endpoint : `http://${endpoint}`);
+  const host = url.hostname === "localhost" ? "127.0.0.1" : url.hostname;
+  return `${host}:${url.port || (url.protocol === "https:" ? 443 : 80)}${url.pathname.replace(/\/+$/, "")}`;
 }

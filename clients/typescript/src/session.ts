@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash, randomBytes } from "node:crypto";
 import type { Credentials } from "./credentials.js";
 import type { Endpoint } from "./endpoints.js";
-import { LeaseLost, MnemeError, OutcomeUnknown, Refused, Unavailable } from "./errors.js";
+import { LeaseLost, MnemeError, OutcomeUnknown, PermissionDenied, Refused, Unavailable } from "./errors.js";
 import type { LocalNode } from "./local.js";
 import { broken, interpret, isFromNode } from "./responses.js";
 import type { Failure, Reply } from "./responses.js";
@@ -226,6 +226,7 @@ export class Session {
       let content = "";
       for (let part = await response.read(); part !== undefined; part = await response.read()) content += part;
       attempt.signal.throwIfAborted();
+      if (response.status === 401 && credentials?.withheld) throw new PermissionDenied(credentials.withheld, 401);
       if (response.status === 401 && credentials?.authorization) {
         credentials.reload();
         if (credentials.authorization !== request.headers.Authorization) return { reason: "the key was replaced" };

@@ -221,6 +221,8 @@ export interface Erasure {
   complete: boolean;
   /** The ids of memories that were made from the erased one, and remain. */
   derived?: string[];
+  /** The ids of its identical copies, which are erased with it. */
+  copies?: string[];
   /** The number of erased records. */
   records?: number;
   warning?: string;

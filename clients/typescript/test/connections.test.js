@@ -138,6 +138,19 @@ test("an error quotes no misplaced secret", () => {
   assert.throws(() => connect(`mneme_${secret}`), isSilent);
 });
 
+test("a saved key goes only to its endpoints", async (t) => {
+  const { address } = await serve(t);
+  const other = await mock(t, [401, "{}"], [401, "{}"]);
+  mneme("connection", "add", "work", "--endpoints", address, "--api-key", "saved");
+  const scope = mneme("lease", "run", "x", "--connection=work", "--", "printenv", "MNEME_SAVED_FOR").trim();
+  Object.assign(process.env, { MNEME_API_KEY: "saved", MNEME_SAVED_FOR: scope });
+  t.after(() => ["MNEME_API_KEY", "MNEME_SAVED_FOR"].forEach((name) => delete process.env[name]));
+  await assert.rejects(connect(other.address).list(), /was saved for/);
+  process.env.MNEME_SAVED_FOR = scope.replace(address, other.address.replace("127.0.0.1", "localhost"));
+  await assert.rejects(connect(other.address).list(), PermissionDenied);
+  assert.deepEqual(sent(other, "authorization"), [undefined, "Bearer saved"]);
+});
+
 test("TLS works with a key whose file is read again after a 401", async (t) => {
   const certs = join(newDirectory(), "certs");
   mneme("certs", "create", "--directory", certs, "--nodes", "127.0.0.1");

@@ -75,6 +75,8 @@ test("an erasure names what it left, and takes no memory for its namespace", asy
   await db.update(moved.id, { namespace: "team" });
   const source = await db.remember("source", { namespace });
   mneme("promote", source.id, "--to-namespace", "users", "--endpoints", node.address);
+  const [copy] = await db.list({ namespace: "users" });
+  await db.update(copy.id, { content: "changed" });
   await db.remember("escaped", { namespace: "users/ann%40example.com" });
   const space = ["langgraph", "store", "users", "ann@example.com"];
   await db.records.put(space, "k", 1);
@@ -83,7 +85,6 @@ test("an erasure names what it left, and takes no memory for its namespace", asy
   await assert.rejects(db.erase({ namespace: "users/**" }), InvalidRequest);
 
   const erasure = await db.erase({ namespace }, { waitSecs: 60 });
-  const [copy] = await db.list({ namespace: "users" });
   assert.deepEqual(erasure, {
     ids: [source.id], records: 0, complete: true, moved: [moved.id], derived: [copy.id],
     similarNamespaces: ["users/ann%40example.com"], similarSpaces: [space], warning: warnings().join("\n"),

@@ -180,7 +180,13 @@ public final class MnemeDatabase: Database {
         return [
             "serve", "--data-dir", dataDirectory(of: nodeIndex), "--host", endpoint(of: nodeIndex).host, "--port",
             "\(httpPorts[nodeIndex])", "--raft-port", "\(raftPorts[nodeIndex])", "--exit-with-parent",
-        ] + secured + detours(of: nodeIndex) + advertised + options.serveArguments
+        ] + secured + remoteAccess + detours(of: nodeIndex) + advertised + options.serveArguments
+    }
+
+    /// To a node in a network namespace, its clients and peers are other machines.
+    private var remoteAccess: [String] {
+        guard options.namespaces != nil else { return [] }
+        return ["--allow-keyless"] + (tls == nil ? ["--allow-plain", "nodes"] : [])
     }
 
     /// The members' addresses are replicated, and so cannot differ per node. `--dial-via` redirects them.

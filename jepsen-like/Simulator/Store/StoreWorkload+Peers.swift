@@ -31,6 +31,9 @@ extension StoreWorkload {
             command.storeID = "store-\(random.next(below: 2))"
             command.removalTimes = (command.deletions + command.archives).map { presenceTime(of: $0) }
             command.revivalTimes = command.memories.prefix(1).map { presenceTime(of: $0.memory.id) }
+            command.revivalTimes += command.memories.dropFirst().flatMap {
+                EarlierVersions(id: $0.memory.id, times: [0]).presenceTimes
+            }
         }
         return command
     }

@@ -104,7 +104,7 @@ serviceMonitor:
   # Merged into the TLS settings, for example `cert` and `keySecret` if the nodes require a client certificate.
   tlsConfig: {}
 
-# Restricts the Raft port to the cluster's own pods. Without TLS, that port accepts unauthenticated connections.
+# Restricts the Raft port to the cluster's own pods. If false, the nodes need tlsSecret.
 networkPolicy: true
 
 # Additional flags for `mneme serve`, such as --allow-host=memory.example.org.

@@ -18,13 +18,20 @@ public final class FleetBackup: Sendable {
     private let fleet: FleetClient
     private let progress: ProgressLine
     private let patience: Duration
+    private let namesFilesByTime: Bool
     private let holdName = "backup-\(String(UInt32.random(in: .min ... .max), radix: 16))"
     /// The directory that this backup has created, until the backup is complete.
     private let unfinished = Mutex<String?>(nil)
 
-    /// - Parameter patience: How long to wait for a move to end, and for a shard to clean up after one.
-    public init(_ fleet: FleetClient, progress: ProgressLine, patience: Duration = .seconds(60)) {
+    /// - Parameters:
+    ///   - patience: How long to wait for a move to end, and for a shard to clean up after one.
+    ///   - namesFilesByTime: Whether a file is named as a cluster's backup is, and not after its shard. It can then be
+    ///     copied beside the files of earlier backups.
+    public init(
+        _ fleet: FleetClient, progress: ProgressLine, patience: Duration = .seconds(60), namesFilesByTime: Bool = false
+    ) {
         self.patience = patience
+        self.namesFilesByTime = namesFilesByTime
         self.fleet = fleet
         self.progress = progress
     }
@@ -59,10 +66,16 @@ public final class FleetBackup: Sendable {
         }
         var directory = path.hasSuffix("/") ? String(path.dropLast()) : path
         if FileManager.default.fileExists(atPath: path + "/.") {
-            directory += "/mneme-fleet-" + createdAt.filter { $0 != "-" && $0 != ":" }
+            let stem = directory + "/mneme-fleet-" + createdAt.filter { $0 != "-" && $0 != ":" }
+            directory = stem
+            for number in 2... {
+                guard access(directory, F_OK) == 0 else { break }
+                directory = "\(stem)_\(number)"
+            }
         }
         guard mkdir(directory, 0o700) == 0 else { throw ToolError("create the directory \(directory)", errno: errno) }
         unfinished.withLock { $0 = directory }
+        GitExclusion.add(to: directory)
         return directory
     }
 
@@ -141,9 +154,9 @@ public final class FleetBackup: Sendable {
             throw ToolError("\(address): \(problem)")
         }
         try await waitForMove(on: shard.name) { try await FleetClient(client).requireStatus().move?.number }
-        let file = shard.name + ".tar"
-        let saved = try await BackupDownload(client, progress: progress).run(
-            to: "\(directory)/\(file)", mayReplace: false)
+        let path = namesFilesByTime ? directory : "\(directory)/\(shard.name).tar"
+        let saved = try await BackupDownload(client, progress: progress).run(to: path, mayReplace: false)
+        let file = URL(fileURLWithPath: saved.path ?? path).lastPathComponent
         return [
             "name": .string(shard.name), "file": .string(file), "epoch": .integer(Int64(shard.epoch)),
             "addresses": .array(shard.addresses.map(JSONValue.string)), "bytes": .integer(Int64(saved.bytes)),

@@ -36,7 +36,7 @@ public struct FleetStatusView: Sendable {
             guard leaderID == nil, problems.isEmpty else { return }
             let problem = serving.isEmpty ? "no node of \(shard.name) responds" : "\(shard.name) has no leader"
             let endpoints = shard.addresses.joined(separator: ",")
-            problems.append("\(problem); check it with: mneme cluster status --endpoints \(endpoints)")
+            problems.append("\(problem); check it with: mneme cluster status --endpoints \(endpoints.shellWord)")
         }
     }
 

@@ -52,6 +52,12 @@ struct PeerSync {
         return result
     }
 
+    /// Only a Mneme store knows `after_id`, and repeats it. The question needs no permission but that to sync.
+    func isPeerMneme() async throws(ToolError) -> Bool {
+        let target = "/api/v1/sync/since?limit=1&since=9999-01-01T00:00:00Z&after_id="
+        return try Self.document(try await connection.send("GET", target), target)["after_id"] != nil
+    }
+
     private func clusterID() async throws(ToolError) -> String {
         do throws(ClientError) { return try await client.members().clusterID } catch {
             throw ToolError("the cluster: \(error)")

@@ -29,6 +29,8 @@ public struct SyncDaemon: Sendable {
         public var keyFile: String?
         public var caFile: String?
         public var verifiesServers = true
+        /// Whether a peer that is a Mneme store ends the daemon. It would get every namespace, and no correction.
+        public var refusesMnemePeers = false
 
         public init(peers: [SyncPeer], endpoints: [Endpoint], stateFile: String) {
             self.peers = peers
@@ -65,28 +67,38 @@ public struct SyncDaemon: Sendable {
     }
 
     /// Syncs with all peers until the task is cancelled.
-    public func run() async {
-        await withTaskGroup { group in
+    /// - Returns: The peer that was refused, if that has ended the sync.
+    @discardableResult
+    public func run() async -> SyncPeer? {
+        await withTaskGroup(of: SyncPeer?.self) { group in
             for peer in options.peers { group.addTask { await run(peer) } }
+            for await case let refused? in group {
+                group.cancelAll()
+                return refused
+            }
+            return nil
         }
     }
 
-    private func run(_ peer: SyncPeer) async {
+    private func run(_ peer: SyncPeer) async -> SyncPeer? {
         let connection = connection(to: peer)
         // A pending request does not observe task cancellation, so close its connection to end it.
-        await withTaskCancellationHandler {
+        let refused = await withTaskCancellationHandler {
             await run(peer, sync(with: peer, over: connection))
         } onCancel: {
             Task { await connection.close() }
         }
         await connection.close()
+        return refused
     }
 
-    private func run(_ peer: SyncPeer, _ sync: PeerSync) async {
+    private func run(_ peer: SyncPeer, _ sync: PeerSync) async -> SyncPeer? {
         var sync = sync
         var lastError: String?
         while !Task.isCancelled {
             do throws(ToolError) {
+                // Each cycle asks, because a peer may be upgraded in place.
+                if options.refusesMnemePeers, try await sync.isPeerMneme() { return peer }
                 let result = try await sync.cycle()
                 if lastError != nil { log("\(peer): sync has recovered") }
                 lastError = nil
@@ -100,6 +112,7 @@ public struct SyncDaemon: Sendable {
             }
             guard await Task.pause(for: options.interval) else { break }
         }
+        return nil
     }
 
     func connection(to peer: SyncPeer) -> SyncPeerConnection {

@@ -17,7 +17,8 @@ enum MineCommand {
             .option("namespace", "n", help: "Namespace; by default <format>-export, or notes"),
             .option("tier", "t", help: "Tier: short, mid or long; by default long, or mid when run as ai-memory"),
             .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"),
-            .flag("redact", help: "Leave out text that looks like a credential"),
+            .flag("redact", help: "Leave out text that looks like a credential in notes too, as in conversations"),
+            .flag("no-redact", help: "Keep such text in conversations; the default when run as ai-memory"),
             .flag("prune", help: "Archive the folder's notes whose files are gone or empty"),
             .flag("include-ignored", help: "Also read the files that Git ignores below a folder"),
             .flag("clean", help: "Only take the client's own text out of stored sessions; see mneme doctor"), .dryRun,
@@ -34,7 +35,7 @@ enum MineCommand {
         options.format = format
         options.namespace = call["namespace"]
         options.messagesMin = call.count("min-messages")
-        options.redacts = call.flag("redact")
+        options.redaction = try redaction(call)
         options.prunes = call.flag("prune")
         options.includesIgnored = call.flag("include-ignored")
         options.onlyCleans = call.flag("clean")
@@ -49,6 +50,15 @@ enum MineCommand {
         throw ToolError(
             "the import is incomplete (errors: \(summary.errors)); correct them and run it again, which adds no duplicates"
         )
+    }
+
+    private static func redaction(_ call: Invocation) throws(ToolError) -> Miner.Redaction {
+        switch (call.flag("redact"), call.flag("no-redact")) {
+        case (true, true): throw ToolError("give either --redact or --no-redact")
+        case (true, false): return .all
+        case (false, true): return .nothing
+        case (false, false): return call.host.isCalledAsAIMemory ? .nothing : .conversations
+        }
     }
 }
 

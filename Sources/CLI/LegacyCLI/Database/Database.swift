@@ -181,7 +181,9 @@ struct Database: Sendable {
     /// - Returns: the number of memories.
     static func load(_ file: String, into node: PersonalNode, _ options: ClientOptions) async throws -> Int {
         let store = try await StoreClient(starting: node, options: options)
-        let report = try await Importer(store.endpoints, options: store.options).run(path: file) { _, _, _ in }
+        var importer = Importer(store.endpoints, options: store.options)
+        importer.restores = true
+        let report = try await importer.run(path: file) { _, _, _ in }
         for line in report.notes { Console.error("note: \(line)") }
         for line in report.errors + report.leftOut { Console.error("warning: not imported: \(line)") }
         return report.memories

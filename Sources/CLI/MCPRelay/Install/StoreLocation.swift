@@ -3,6 +3,14 @@ import ClusterTools
 import PersonalNode
 import Posix
 
+extension ServerEntry {
+    /// Whether it names no store, so that its tools use the default connection.
+    public var followsDefault: Bool {
+        self[.endpoints] == nil
+            && self[.connection] ?? SavedConnections.followsDefault == SavedConnections.followsDefault
+    }
+}
+
 /// Where a command or an agent keeps its memories, so that two of them can be compared.
 public enum StoreLocation: Equatable, Sendable, CustomStringConvertible {
     case personal(directory: String)

@@ -26,31 +26,15 @@ struct CaptureLedger {
 
     /// Read the ledger before listing the memories. Otherwise one that another run has just stored would seem removed.
     init(of namespace: String, in store: StoreClient) async throws {
-        space = Self.space(of: namespace)
+        space = .strings(namespace.split(separator: "/").map(String.init))
         // What was captured before a project was split is never found here, so no second copy of it is made.
         projects = ProjectMove.ledgerSources(of: String(namespace.dropLast(Self.suffix.count)))
         for project in projects {
-            try await load(Self.space(of: project + Self.suffix), from: store)
+            for (id, value) in try await store.records(in: project + Self.suffix, withPrefix: Self.keyPrefix) {
+                entries[id] = LedgerEntry(value)
+            }
         }
         missing = Set(entries.keys)
-    }
-
-    private static func space(of namespace: String) -> JSONValue {
-        .strings(namespace.split(separator: "/").map(String.init))
-    }
-
-    private mutating func load(_ space: JSONValue, from store: StoreClient) async throws {
-        let read: JSONValue = ["space": space, "key_prefix": .string(Self.keyPrefix), "limit": 1_000]
-        var cursor: String?
-        repeat {
-            let body: JSONValue = ["reads": [read.adding("cursor", .optional(cursor))]]
-            let page = try await store.send("POST", "/api/v2/read", body).rows("results").first ?? [:]
-            for record in page.rows("records") {
-                entries[String(record.string("key").dropFirst(Self.keyPrefix.count))] = record["value"].flatMap(
-                    LedgerEntry.init)
-            }
-            cursor = page["cursor"]?.stringValue
-        } while cursor != nil
     }
 
     /// Notes that a memory exists, and gives a captured one an entry if it has none.

@@ -26,6 +26,21 @@ extension Miner {
         return known()
     }
 
+    /// An erased part without keys is taken to have held all of its time that no other part holds.
+    func erasedKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> Set<String> {
+        var keys = namespace.erased.keys.intersection(conversation.pieces.flatMap(\.keys))
+        if conversation.note == nil, let until = namespace.erased.time(of: conversation) {
+            // The parts may be from a run that kept credentials.
+            let stored = try await texts(of: namespace.memories(of: conversation)).mapValues { text in
+                var text = text
+                _ = filter?.redact(&text)
+                return text
+            }
+            keys.formUnion(conversation.keys(until: until, missingFrom: stored, isGuess: false))
+        }
+        return keys
+    }
+
     /// Returns the keys of the pieces that the namespace lacks, although this machine may have captured them before.
     func withheldKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> [String] {
         guard let log = deliveries else { return [] }
@@ -45,7 +60,7 @@ extension Miner {
         if try deliveries?.noteWithheld(keys) == true {
             fail(
                 "earlier messages of conversation \(conversation.id) are left out of \(namespace.name), because they "
-                    + "may have been captured before and then erased; to keep them, run `mneme mine --redact` on "
+                    + "may have been captured before and then erased; to keep them, run `mneme mine` on "
                     + "its transcript")
         }
         return keys

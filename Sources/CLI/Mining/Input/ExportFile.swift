@@ -94,8 +94,13 @@ struct ExportFile {
         return try Self.all(inArchive: file, path: path, location: location)
     }
 
+    /// Whether a file of this name in a folder can be a note, or hold conversations.
+    static func isReadable(name: String) -> Bool {
+        ["md", "markdown", "json", "jsonl", "ndjson", "zip"].contains { name.lowercased().hasSuffix("." + $0) }
+    }
+
     /// Whether a file or folder holds the data of a program, such as `.git`, `.obsidian` or macOS's `._` files.
-    private static func isHidden(_ name: some StringProtocol) -> Bool {
+    static func isHidden(_ name: some StringProtocol) -> Bool {
         (name.hasPrefix(".") && name != ".") || name == "__MACOSX" || name == "node_modules"
     }
 
@@ -110,7 +115,7 @@ struct ExportFile {
             guard visited.insert(location).inserted else { return [] }
             // Git's list for a folder covers neither the targets of links nor nested repositories.
             if !isIgnored, !visited.contains(Files.parent(location)) || Files.exists(location + "/.git") {
-                try ignored?.add(below: location)
+                try ignored?.add(below: location, isNamed: visited.count == 1)
             }
             let entries = try Files.names(in: folder + "/").filter { !isHidden($0) }.map { name throws(ToolError) in
                 let isIgnored = isIgnored ? true : try ignored?.contains(name, in: location) == true

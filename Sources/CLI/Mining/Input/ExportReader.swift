@@ -55,7 +55,7 @@ final class ExportReader {
     /// Leaves out and counts the files that Git ignores, unless they would not be read anyway.
     private func withoutIgnored(_ inputs: [[ExportFile]]) -> [[ExportFile]] {
         func isLeftOut(_ file: ExportFile) -> Bool {
-            file.isIgnored && (isNote(file) || file.hasExtension("json", "jsonl", "ndjson", "zip"))
+            file.isIgnored && ExportFile.isReadable(name: file.name)
         }
         let wanted = Set(inputs.joined().filter { !$0.isIgnored }.map(\.location))
         miner.summary.ignored = Set(inputs.joined().filter(isLeftOut).map(\.location)).subtracting(wanted)

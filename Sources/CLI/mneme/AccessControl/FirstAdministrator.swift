@@ -51,9 +51,7 @@ enum FirstAdministrator {
         let directory = SavedConnections.directory(ProcessInfo.processInfo.environment)
         let path = "\(directory)/\(name)"
         try HomeOwnershipCheck.check(creating: directory)
-        do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
-            throw ToolError("cannot create \(directory): \(error.localizedDescription)")
-        }
+        try GitExclusion.createDirectory(directory)
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ToolError("create \(path)", errno: errno) }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)

@@ -17,9 +17,9 @@ struct EraseSubcommand: AsyncParsableCommand {
             mneme erase --namespace users/ann
             mneme erase --status
 
-            The memory may be live, archived or deleted. Erasing needs admin in **, overrides policies and cannot be \
-            undone. Earlier backups and exports keep the text. The nodes continue if this command is interrupted, \
-            but one with --namespace must be repeated.
+            The memory may be live, archived or deleted. Its copies go too, if they still have its text. Erasing needs \
+            admin in **, overrides policies and cannot be undone. Earlier backups and exports keep the text. The nodes \
+            continue if this command is interrupted, but one with --namespace must be repeated.
             """)
 
     @Argument(help: ArgumentHelp("Ids of the memories, or unique prefixes.", valueName: "id"))
@@ -55,7 +55,8 @@ struct EraseSubcommand: AsyncParsableCommand {
             Console.error(
                 memory.map { "\($0.id)  \($0.namespace)  \($0.withShownTitle.title)" } ?? "\(id)  (not a live memory)")
         }
-        try erasure.confirm("Erase \(ids.count == 1 ? "this memory" : "these memories") with all history?")
+        try erasure.confirm(
+            "Erase \(ids.count == 1 ? "this memory" : "these memories") with all history and identical copies?")
         var reports: [ErasureReport] = []
         for id in ids {
             guard let report = try await cluster.erase(id: id, waitMilliseconds: 0) else {

@@ -138,6 +138,7 @@ struct ErasureArguments: ParsableArguments {
         for space in report.document["similar_spaces"]?.arrayValue ?? [] {
             print("  not erased: the space '\(space.text)', which has a similar name")
         }
+        for id in report.copies { print("  erased with it: \(id), a copy with the same text") }
         for id in report.derived where !erased.contains(id) {
             print("  not erased: \(id), which was derived from it and may contain its text or metadata")
         }

@@ -32,6 +32,7 @@ struct NamespaceErasure {
         }
         func all(_ key: String) -> Set<String> { Set(lists.flatMap { $0.texts(key) }) }
         let records = reports.map { $0.document.integer("records") }.reduce(0, +)
+        for id in all("copies").sorted() { Console.error("note: also erased: \(id), a copy in another namespace") }
         for id in all("moved").sorted() { MemoryOutput.warn("not erased: \(id), which was moved out of \(namespace)") }
         for id in all("derived").subtracting(all("ids")).sorted() {
             MemoryOutput.warn("not erased: \(id), which was derived from an erased memory")

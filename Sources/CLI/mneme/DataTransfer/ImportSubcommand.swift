@@ -21,9 +21,9 @@ struct ImportSubcommand: AsyncParsableCommand {
             into its metadata. By default, it goes to the project's namespace and replaces no memory.
 
             From a database, this imports memories, links with their validity, aliases, the archive and namespace \
-            standards. From an export, it imports everything. If a different memory with the same id or title exists, \
+            standards. From an export, it imports all but subscriptions. If a different memory with the same id or title exists, \
             the more recently changed one wins unless --on-conflict says otherwise, and a replaced memory is archived. \
-            Repeating an import restores and names removed memories, and leaves the rest unchanged.
+            Repeating an import restores and names deleted and forgotten memories, but no erased one.
             """)
 
     @Argument(help: "The file, or - for JSON Lines or an export on standard input.")
@@ -36,8 +36,10 @@ struct ImportSubcommand: AsyncParsableCommand {
             "Which memory wins a conflict: newer (default), replace (the file's) or "
                 + "skip (the existing one; default for JSON Lines)."))
     var onConflict: String?
-    @Flag(help: "Leave out what was deleted, erased or forgotten in this store.")
+    @Flag(help: "Leave out what was deleted or forgotten in this store.")
     var skipRemoved = false
+    @Flag(help: "Also store the records that may have been erased in this store.")
+    var allRecords = false
     @Option(name: .customLong("agent-id"), help: "Agent to act as in namespaces that have a policy.")
     var agentID: String?
     @OptionGroup var client: ClientArguments
@@ -57,11 +59,12 @@ struct ImportSubcommand: AsyncParsableCommand {
             let progress = ProgressLine()
             defer { progress.finish() }
             let endpoints = try await client.memoryEndpoints()
-            switch try ImportFile.open(file) {
+            switch try ImportFile.open(file, importCommand: client.store.command(["import", "-"])) {
             case .tables(let source):
                 guard namespace == nil else { throw ToolError("--namespace is for JSON Lines; an export has its own") }
                 var importer = Importer(endpoints, onConflict: onConflict, options: options(agentID: agentID))
                 importer.skipsRemoved = skipRemoved
+                importer.takesAllRecords = allRecords
                 importer.replacesRank = source.isOwnExport
                 if source.isOwnExport, !isJSON {
                     progress.note("note: an export carries no removals, so the import removes nothing here")

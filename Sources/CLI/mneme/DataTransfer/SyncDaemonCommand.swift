@@ -16,8 +16,8 @@ struct SyncDaemonCommand: AsyncParsableCommand {
         discussion: """
             mneme sync-daemon --peers http://old-a:9077,http://old-b:9077 --endpoints 127.0.0.1:9077,127.0.0.1:9078
 
-            It copies the memories of every namespace in both directions, also with a Mneme server, but no correction \
-            or removal. To share one memory between your machines, see the guide "Several machines".
+            It copies the memories of every namespace in both directions, but no correction or removal. It refuses a \
+            Mneme server: to share one memory between your machines, see the guide "Several machines".
 
             In each cycle it pulls from every peer and then pushes to it, until Ctrl-C. The --state file records which \
             version of each memory was sent to each cluster and peer. Keep that file, so that a restart neither \
@@ -59,10 +59,12 @@ struct SyncDaemonCommand: AsyncParsableCommand {
     func run() async throws {
         do {
             let daemon = try SyncDaemon(try options()) { Console.error("mneme sync-daemon: \($0)") }
-            Console.error(
-                "mneme sync-daemon: this copies the memories of every namespace to and from each peer, and no "
-                    + "correction or removal")
-            _ = await SignalTrap.run { await daemon.run() }
+            guard let refused = await SignalTrap.run({ await daemon.run() }).0 else { return }
+            throw ToolError(
+                """
+                \(refused) is a Mneme store, which would get every namespace and no correction. To share all memories, \
+                start both with `mneme serve --quorum-peers URL`. To copy some, use `mneme export` and `mneme import`
+                """)
         } catch let error as ToolError {
             Console.error(block: "Error: \(error)")
             throw ExitCode(ExitStatus.failure)
@@ -77,6 +79,7 @@ struct SyncDaemonCommand: AsyncParsableCommand {
             stateFile: state)
         options.cluster = store.options()
         options.apiKey = apiKey
+        options.refusesMnemePeers = true
         options.interval = .seconds(max(1, interval))
         options.batchSize = max(1, batchSize)
         options.certificateFile = clientCert

@@ -89,11 +89,13 @@ struct LeaseSubcommand: ParsableCommand {
 
         func run() async throws {
             let cluster = try await holder.connect()
+            let outer = try await enclosingLeases(of: cluster)
             let lease = try await acquire(cluster)
             let job: ForegroundJob
             do throws(ToolError) {
                 job = try ForegroundJob(
-                    executable: command[0], arguments: Array(command.dropFirst()), environment: environment(lease))
+                    executable: command[0], arguments: Array(command.dropFirst()),
+                    environment: environment(lease, within: outer))
             } catch {
                 await release(lease, cluster)
                 ProcessLifecycle.end(Self.notStartedStatus, saying: "Error: \(error)")
@@ -130,15 +132,23 @@ struct LeaseSubcommand: ParsableCommand {
             }
         }
 
-        /// The variables that make `mneme` in the command write to the same cluster, as the same agent, under the lease.
-        private func environment(_ lease: HeldLease) -> [String: String?] {
-            // The leases of enclosing runs guard the command too, unless they belong to another cluster.
-            let inherited = ProcessInfo.processInfo.environment
-            let isSameCluster =
-                holder.client.endpoints == nil || holder.client.endpoints == inherited["MNEME_ENDPOINTS"]
-            let outer = isSameCluster ? inherited[ClientOptions.leaseVariable] ?? "" : ""
+        /// Returns the leases of enclosing runs, which guard the command too unless they belong to another cluster.
+        /// One cluster has many addresses, so the cluster that holds them decides.
+        private func enclosingLeases(of cluster: MemoryClient) async throws -> String? {
+            guard let outer = holder.client.store.lease else { return nil }
+            let enclosing = try ClientArguments.withoutOptions()
+            if enclosing.store.endpoints == holder.client.store.endpoints { return outer }
+            let innermost = String(outer.split(separator: ", ").first ?? "")
+            if try await cluster.isHeld(innermost) { return outer }
+            if try await enclosing.memoryClient().isHeld(innermost) { return nil }
+            ProcessLifecycle.end(
+                Self.notHeldStatus, saying: "Error: the enclosing lease \(innermost) is no longer held")
+        }
+
+        /// The variables that make `mneme` in the command write to the same cluster, as the same agent, under the leases.
+        private func environment(_ lease: HeldLease, within outer: String?) -> [String: String?] {
             var variables = holder.client.store.environment
-            variables[ClientOptions.leaseVariable] = outer.isEmpty ? lease.condition : lease.condition + ", " + outer
+            variables[ClientOptions.leaseVariable] = [lease.condition, outer].compactMap(\.self).joined(separator: ", ")
             variables["MNEME_LEASE_TOKEN"] = String(lease.token)
             if let agent = holder.agentId { variables["AI_MEMORY_AGENT_ID"] = agent }
             return variables
@@ -207,6 +217,21 @@ struct LeaseSubcommand: ParsableCommand {
                 table.add([condition, lease.holder ?? "-", lease.waiting.joined(separator: ", ")])
             }
             print(block: table.text)
+        }
+    }
+}
+
+extension MemoryClient {
+    /// Whether the cluster has a lease `NAME/TOKEN`. A key that may not read it cannot write under it either.
+    fileprivate func isHeld(_ condition: String) async throws(ClientError) -> Bool {
+        let name = QueryString.percentEncoded(
+            String(condition[..<(condition.lastIndex(of: "/") ?? condition.endIndex)]))
+        do {
+            let token = try await document("GET", "/api/v2/leases/" + name)["token"]
+            return token.map { condition.hasSuffix("/" + $0.text) } ?? false
+        } catch {
+            guard error.status == 403 || error.status == 404 else { throw error }
+            return false
         }
     }
 }

@@ -10,8 +10,8 @@ import Server
 
 /// The authentication flags of `mneme serve`.
 struct AuthFlags: ParsableArguments {
-    @Flag(help: "Require an API key from every caller, and refuse to start without authentication.")
-    var requireKeys = false
+    @Flag(help: "Until API keys are required, also serve other users and machines that have none.")
+    var allowKeyless = false
     @Option(
         help: ArgumentHelp("File with one key that has all permissions, like api_key in v0.6.3.", valueName: "file"))
     var apiKeyFile: String?
@@ -32,7 +32,8 @@ struct AuthFlags: ParsableArguments {
 
     func options() throws -> AuthOptions {
         var options = try AuthOptions(
-            sharedKey: sharedKey(), requiresKeys: requireKeys, syncFrom: syncFrom.flatMap(\.commaParts))
+            sharedKey: sharedKey(), allowsKeyless: allowKeyless || Mneme.isCalledAsAIMemory,
+            syncFrom: syncFrom.flatMap(\.commaParts))
         options.keyStalenessSecondsMax = maxKeyStaleness
         return options
     }

@@ -46,6 +46,8 @@ struct BackupCommand: ParsableCommand {
                 "With --keep, run this with the verified file and the cluster's identity. The backup fails with it.",
                 valueName: "program"))
         var upload: String?
+        @Option(help: ArgumentHelp("In a fleet, save only this shard. A single file needs it.", valueName: "name"))
+        var shard: String?
         @OptionGroup var client: ClientArguments
 
         func validate() throws {
@@ -58,17 +60,30 @@ struct BackupCommand: ParsableCommand {
         }
 
         func run() async throws {
-            let progress = ProgressLine()
             let nodes = MemoryClient(endpoints: try await endpoints(), options: client.options(agentID: nil))
+            let fleet: FleetStatus?
+            do { fleet = try await FleetClient(nodes).status() } catch {
+                guard error.status == 401 || error.status == 403 else { throw error }
+                // The download is refused too, and says which key it needs.
+                fleet = nil
+            }
+            if let shard {
+                guard let fleet, let named = fleet.shards.first(where: { $0.name == shard }) else {
+                    throw ToolError("there is no shard '\(shard)'; `mneme fleet status` lists the shards")
+                }
+                let own = shard == fleet.shard ? nodes : try FleetClient(nodes).client(of: named)
+                // A fleet's registers are on its root, whose backup would seem recent.
+                return try await saveCluster(own, isRecorded: shard == fleet.root)
+            }
+            guard let fleet, fleet.shards.count > 1 else { return try await saveCluster(nodes, isRecorded: true) }
+            try await saveFleet(nodes, askedShard: fleet.shard)
+        }
+
+        func saveCluster(_ nodes: MemoryClient, isRecorded: Bool) async throws {
+            let progress = ProgressLine()
             let download = BackupDownload(nodes, progress: progress)
             let outcome = try await progress.showing(onSignal: download.abandon) { [path, force] in
                 try await download.run(to: path, mayReplace: force)
-            }
-            // The backup is complete, so a failure here must not fail the command.
-            let shard = try? await nodes.document("GET", "/cluster/v1/status")["shard"]
-            if let shard {
-                Console.error(
-                    "warning: this backup has only the shard \(shard.cell("name")); `mneme fleet backup` saves all")
             }
             guard let keep, let file = outcome.path else { return report(outcome, removed: nil) }
             let retention = BackupRetention(
@@ -78,13 +93,13 @@ struct BackupCommand: ParsableCommand {
                 throw ToolError("the backup was not verified, so no older one was removed; it is in \(aside): \(error)")
             }
             report(outcome, removed: try retention.keep(keep, including: file))
-            if let upload { try await self.upload(file, of: outcome.manifest, with: upload) }
-            // A fleet's registers are on its root, whose backup would seem recent.
-            if shard?["is_root"] != false { try await record(outcome, in: nodes) }
+            try await upload(file, of: outcome.manifest)
+            if isRecorded { try await record(outcome.manifest, bytes: outcome.bytes, in: nodes) }
         }
 
         /// It runs before the success is recorded, so that the alerts on a backup's age also cover failed uploads.
-        private func upload(_ file: String, of manifest: BackupManifest, with program: String) async throws {
+        func upload(_ file: String, of manifest: BackupManifest) async throws {
+            guard let program = upload else { return }
             do {
                 guard let identity = manifest.clusterIdentity else {
                     throw ToolError("the cluster has no identity yet; try again")
@@ -100,10 +115,10 @@ struct BackupCommand: ParsableCommand {
         }
 
         /// Stores the time of a verified backup in the cluster, whose metrics then show its age.
-        private func record(_ outcome: BackupDownload.Outcome, in nodes: MemoryClient) async throws {
+        func record(_ manifest: BackupManifest, bytes: Int, in nodes: MemoryClient) async throws {
             let receipt = JSONObject([
-                ("bytes", .count(outcome.bytes)), ("created_at", .string(outcome.manifest.createdAt)),
-                ("index", .integer(Int64(clamping: outcome.manifest.index))),
+                ("bytes", .count(bytes)), ("created_at", .string(manifest.createdAt)),
+                ("index", .integer(Int64(clamping: manifest.index))),
             ])
             do {
                 _ = try await nodes.document(
@@ -116,11 +131,12 @@ struct BackupCommand: ParsableCommand {
         /// Returns the endpoints to back up. It never creates a personal node (the user's on-demand local node),
         /// because an empty backup would hide that the server is down.
         private func endpoints() async throws -> [Endpoint] {
-            let hasOwnNode = FileManager.default.fileExists(atPath: PersonalCommand.node.directory.path + "/data")
-            let named = try client.store.nodes()
-            guard hasOwnNode else { return named }
+            let personal = PersonalCommand.node.directory
+            guard FileManager.default.fileExists(atPath: personal.path + "/data") else {
+                return try client.store.nodes()
+            }
             let found = try await client.memoryEndpoints()
-            if found != named {
+            if client.store.endpoints == nil, found == [personal.endpoint] {
                 Console.error("note: backing up your personal node; use --endpoints to back up a server")
             }
             return found

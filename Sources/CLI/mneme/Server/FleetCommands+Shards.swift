@@ -55,7 +55,7 @@ extension FleetCommands {
             if try await fleet.status() == nil { try await found(fleet, adding: urls, key: key) }
             client.report(
                 try await fleet.add(name, at: urls, key: key), about: name,
-                "\(name) is in the fleet; give it a subtree with: mneme fleet place PATTERN --shard \(name)")
+                "\(name) is in the fleet; give it a subtree with: mneme fleet place PATTERN --shard \(name.shellWord)")
         }
 
         private func found(_ fleet: FleetClient, adding urls: [String], key: String?) async throws {

@@ -111,9 +111,15 @@ struct FleetCommands: ParsableCommand {
             let (directory, manifest) = try await progress.showing(onSignal: backup.abandon) { [path] in
                 try await backup.run(to: path)
             }
-            guard !client.json else {
+            Self.report(directory, manifest, isJSON: client.json)
+        }
+
+        /// - Parameter removed: The older backups that were removed, or nil if this one was not verified.
+        static func report(_ directory: String, _ manifest: JSONObject, removed: [String]? = nil, isJSON: Bool) {
+            guard !isJSON else {
                 var document = manifest
                 document["path"] = .string(directory)
+                if let removed { document["removed"] = .array(removed.map(JSONValue.string)) }
                 return print(document.text)
             }
             for shard in manifest["shards"]?.arrayValue ?? [] {
@@ -122,7 +128,11 @@ struct FleetCommands: ParsableCommand {
                     "saved \(directory)/\(shard.cell("file")) (\(size)): \(shard.cell("memories")) memories "
                         + "at epoch \(shard.cell("epoch"))")
             }
-            print("the backup is complete; check each file with: mneme backup verify FILE")
+            guard let removed else {
+                return print("the backup is complete; check each file with: mneme backup verify FILE")
+            }
+            print("verified each file in a temporary node")
+            for path in removed { print("removed \(path)") }
         }
     }
 }

@@ -65,8 +65,8 @@ struct RecoverCommand: AsyncParsableCommand {
             if let old = outcome.setAside { print("the old directory is now \(old)") }
             print(
                 "node \(outcome.nodeID) replaces the old node; start it with: "
-                    + "mneme serve --data-dir \(dataDirectory) and the --host and --port it had"
-                    + (region.map { ", and --region \($0)" } ?? ""))
+                    + "mneme serve --data-dir \(dataDirectory.shellWord) and the --host and --port it had"
+                    + (region.map { ", and --region \($0.shellWord)" } ?? ""))
             if endpoints.contains(where: { $0.trust != nil }) {
                 print("its --certs must be for the new node id: mneme certs create --nodes \(outcome.nodeID)=HOST")
             }

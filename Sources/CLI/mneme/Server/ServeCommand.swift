@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import Foundation
+import JSON
 import Logging
 import PersonalNode
 import Server
@@ -12,7 +13,7 @@ struct ServeCommand: AsyncParsableCommand {
         commandName: "serve",
         abstract: "Run a server node.",
         discussion: """
-            Without flags: a single node in ./mneme-data on http://127.0.0.1:9077.
+            Without flags: a single node in ./mneme-data on http://127.0.0.1:9077, which serves only you and root.
 
             Examples:
               mneme serve
@@ -28,7 +29,7 @@ struct ServeCommand: AsyncParsableCommand {
             With --discover beside --peer, the same command line bootstraps the cluster, joins it or resumes.
 
             The exit code is 0 if the cluster removes the node, 78 if the cluster rejects it or a setting cannot \
-            work, and 70 if its disk fails. Without --certs, the Raft port is not authenticated; see `mneme certs create`.
+            work, and 70 if its disk fails. Nodes on several machines need --certs; see `mneme certs create`.
             """)
 
     @Option(name: .customLong("data-dir"), help: "Directory for the log and database; created if missing.")
@@ -118,6 +119,14 @@ struct ServeCommand: AsyncParsableCommand {
         guard join == nil || discoveryFlags.discover == nil else {
             throw ValidationError("--discover cannot be combined with --join; it joins by itself if the cluster exists")
         }
+        if let store = PersonalDirectory(path: dataDirectory).dataDirectory, !ExistingDirectory.holdsData(dataDirectory)
+        {
+            throw ValidationError(
+                """
+                \(dataDirectory) is the directory of a personal node. Stop that node, and serve its data with \
+                --data-dir \(store.shellWord)
+                """)
+        }
         if join == nil {
             let given = [
                 ("--priority", priority != nil), ("--replaces", replaces != nil), ("--learner", learner),
@@ -134,6 +143,7 @@ struct ServeCommand: AsyncParsableCommand {
         try ChosenMutant.choose()
         try ChosenFailpoint.choose()
         #endif
+        umask(0o077)
         let authOptions = try keys.options()
         var logger = NodeOutput.logger(label: "mneme")
         logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info

@@ -7,7 +7,7 @@ struct TransportFlags: ParsableArguments {
         help: ArgumentHelp(
             "Use TLS for nodes and clients, with ca.crt, tls.crt and tls.key from this directory.", valueName: "dir"))
     var certs: String?
-    @Option(help: "Callers that may still connect without TLS while the cluster migrates to it.")
+    @Option(help: "Callers that may connect without TLS. Nodes need it on a network without --certs.")
     var allowPlain: ListenerSecurity.PlainCallers?
     @Flag(help: "With --certs: require a client certificate issued by the cluster's CA.")
     var requireClientCert = false

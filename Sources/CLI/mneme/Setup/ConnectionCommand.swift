@@ -92,7 +92,7 @@ struct ConnectionCommand: ParsableCommand {
             let connection = SavedConnection(
                 try StoreConnection(nodes: endpoints, certificates: certs).nodes(), apiKey: key)
             let old = saved.byName.updateValue(connection, forKey: name)
-            if use { saved.defaultName = name }
+            if use { saved.setDefault(name) }
             try saved.save()
             print("\(old == nil ? "Saved" : "Replaced") '\(name)': \(connection.endpoints)")
             if key == nil, old?.apiKey != nil || ClientOptions.environmentKey?.isEmpty == false {
@@ -110,7 +110,7 @@ struct ConnectionCommand: ParsableCommand {
         func run() throws {
             var saved = try ConnectionCommand.saved()
             _ = try saved.connection(named: name)
-            saved.defaultName = name
+            saved.setDefault(name)
             try saved.save()
             ConnectionCommand.announceDefault(name)
         }
@@ -127,7 +127,7 @@ struct ConnectionCommand: ParsableCommand {
             }
             saved.byName[name] = nil
             let wasDefault = saved.defaultName == name
-            if wasDefault { saved.defaultName = nil }
+            if wasDefault { saved.setDefault(nil) }
             try saved.save()
             print(
                 "Removed '\(name)'." + (wasDefault ? " It was the default; choose one with: mneme connection use" : ""))
@@ -149,7 +149,7 @@ extension StoreConnection {
     /// - Parameter server: Where they look for a server if nothing else is chosen.
     func location(orServerAt server: Endpoint = .default) async -> StoreLocation {
         if let endpoints { return .nodes(endpoints) }
-        if name == nil, await PersonalNode.isServed(at: server) { return .nodes(server.description) }
+        if name == nil, await PersonalNode.isDefaultStore(server) { return .nodes(server.description) }
         return .personal(directory: PersonalCommand.node.directory.path)
     }
 

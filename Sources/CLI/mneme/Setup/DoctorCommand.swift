@@ -46,7 +46,9 @@ struct DoctorCommand: AsyncParsableCommand {
     func run() async throws {
         let areNamed = client.store.endpoints != nil
         let trust = client.store.trust
-        let local = Endpoint(host: host.trimmingCharacters(in: ["[", "]"]), port: port, trust: trust)
+        let server = Endpoint(host: host.trimmingCharacters(in: ["[", "]"]), port: port, trust: trust)
+        let isPassedOver = port == Endpoint.default.port && server.belongsToAnotherPerson
+        let local = isPassedOver ? PersonalCommand.node.directory.endpoint : server
         let nodes = MemoryClient(
             endpoints: areNamed ? try client.store.nodes() : [local], options: client.options(agentID: nil))
         var examination = Examination(nodes, expectsNodes: areNamed, version: productVersion)
@@ -58,7 +60,7 @@ struct DoctorCommand: AsyncParsableCommand {
         }
         if case .directory(let path) = trust { examination.certificates = path }
         if client.endpoints == nil, client.connection == nil, dataDirectory == nil {
-            examination.otherStores = await Self.otherStores(than: client.store, orServerAt: local)
+            examination.otherStores = await Self.otherStores(than: client.store, orServerAt: server)
             examination.agentEnvironment = environment
         }
         if examination.agentEnvironment != nil || client.connection == SavedConnections.personal {

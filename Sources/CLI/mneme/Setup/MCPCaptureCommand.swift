@@ -47,7 +47,6 @@ extension MCPCommand {
             options.namespace = try await client.namespace(namespace) + "/conversations"
             options.messagesMin = Self.messagesMin
             options.until = until
-            options.redacts = true
             options.isCapture = true
             let agent = try CallerIdentity.agentID(flag: agentId)
             let isNamed = [agentId, ProcessInfo.processInfo.environment["AI_MEMORY_AGENT_ID"]].contains(agent)

@@ -55,7 +55,7 @@ extension MCPCommand {
             let name = event["hook_event_name"]?.stringValue
             guard let (name, action) = client.hookEvents.first(where: { $0.name == name }) else { return }
             let directory = (event["workspace_roots"]?.arrayValue?.first ?? event["cwd"])?.stringValue ?? "."
-            let server = try server(for: event, in: directory)
+            let server = try server(for: event, in: directory, isCapture: action == .capture)
             let environment = ProcessInfo.processInfo.environment
             // A finished worktree may be gone by now.
             let candidates = [Checkout.namedDirectory(environment)].compactMap { $0 } + Checkout.ancestry(of: directory)
@@ -142,7 +142,7 @@ extension MCPCommand {
         }
 
         /// Returns the command of the client's entry, with the store that `mneme mcp` has there.
-        private func server(for event: JSONValue, in directory: String) throws -> Serve {
+        private func server(for event: JSONValue, in directory: String, isCapture: Bool) throws -> Serve {
             if let server = try event[Self.entryKey]?.arrayValue.flatMap({ try Serve.of($0.compactMap(\.stringValue)) })
             {
                 return server
@@ -153,7 +153,12 @@ extension MCPCommand {
             if let (entry, withheld) = try file.startedEntry(own, in: directories.compactMap(\.self)),
                 entry.intermediary == nil
             {
-                let environment = own.filter { !withheld.contains($0.key) }.merging(entry.environment) { $1 }
+                var entry = entry
+                var inherited = own.filter { !withheld.contains($0.key) }
+                if isCapture, entry.followsDefault {
+                    try chooseCaptureStore(of: &entry, in: file, &inherited, for: event)
+                }
+                let environment = inherited.merging(entry.environment) { $1 }
                 // An entry may also set proxies, certificate authorities and directories, which apply to a whole process.
                 let names = (withheld + entry.environment.keys).filter { !StoreConnection.variables.contains($0) }
                 if names.contains(where: { environment[$0] != own[$0] }) {
@@ -165,6 +170,27 @@ extension MCPCommand {
             }
             throw ToolError(
                 "\(file.path) has no entry that starts `mneme mcp`; run: mneme mcp install --client \(client)")
+        }
+
+        /// Makes an entry name the store for which capture was installed, whatever the default and the shell now say.
+        private func chooseCaptureStore(
+            of entry: inout ServerEntry, in file: ClientFile, _ inherited: inout [String: String], for event: JSONValue
+        ) throws {
+            let saved = try SavedConnections(inherited.merging(entry.environment) { $1 })
+            let name = saved.captureName(forEntryIn: file.path)
+            do { _ = try saved.connection(named: name) } catch {
+                let notice =
+                    "A conversation was not captured, because the connection '\(name)' is gone. To capture in "
+                    + "your default store, run: mneme mcp install --client \(client) --capture"
+                if event["hook_event_name"] == "Stop" { respond(to: "Stop", with: nil, notices: [notice]) }
+                throw error
+            }
+            // The shell's key and certificates belong to the store that the shell uses.
+            let shell = try StoreConnection(.init(), environment: inherited) { saved }
+            if shell.name ?? (shell.endpoints == nil ? SavedConnections.personal : nil) != name {
+                for variable in StoreConnection.variables { inherited[variable] = nil }
+            }
+            entry[.connection] = name
         }
 
         /// Starts the capture, and retries earlier ones. Each has a session of its own, so that the client neither waits

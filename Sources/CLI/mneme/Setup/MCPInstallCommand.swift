@@ -117,6 +117,12 @@ extension MCPCommand {
             if let file = target.hooks, let change = try hookChange(in: file, entry, &notes) {
                 changes.append((file, change))
             }
+            var saved = try SavedConnections(environment)
+            let choosesCapture = entry.followsDefault && (capture == true || connection != nil)
+            let movesCapture = choosesCapture && saved.captureInDefault(forEntryIn: target.entries.path)
+            if movesCapture, try capture ?? target.hooks?.hookActions().contains(.capture) == true {
+                notes.append("From now on, conversations are captured in \(store).")
+            }
             if target.client == .claude, let settings = target.client.hooksPath(environment) {
                 notes.append(
                     "Unless you allow the tools, claude asks before it uses them, and `claude -p` denies them. To allow "
@@ -134,6 +140,7 @@ extension MCPCommand {
             try target.apply(
                 changes, notes: notes, done: "Written. Restart \(target.client) to use it.", unchanged: "is up to date")
             if target.dryRun { return }
+            if movesCapture { try saved.save() }
             if capture == true { try DeliveryLog.begin() }
             let isPersonal = if case .personal = store { true } else { false }
             try await models.run(isForThisMachine: isPersonal, mayAsk: !target.yes)

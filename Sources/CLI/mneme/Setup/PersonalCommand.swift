@@ -143,7 +143,7 @@ extension ClientArguments {
     func memoryEndpoints() async throws -> [Endpoint] {
         if store.endpoints != nil { return try store.nodes() }
         let isChosen = store.name == SavedConnections.personal
-        if !isChosen, await PersonalNode.isServed(at: .default) { return try store.nodes() }
+        if !isChosen, await PersonalNode.isDefaultStore(.default) { return try store.nodes() }
         let node = PersonalCommand.node
         let deadline = ContinuousClock.now + .seconds(timeout)
         if !isChosen, try await node.report(until: deadline) == nil {

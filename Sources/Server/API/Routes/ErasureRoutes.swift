@@ -83,7 +83,7 @@ enum ErasureRoutes {
         let value = found.value
         let lists: JSONValue = [
             "ids": .strings(value.ids), "moved": .strings(value.moved), "derived": .strings(value.derived),
-            "similar_namespaces": .strings(value.similar.namespaces),
+            "copies": .strings(value.copies), "similar_namespaces": .strings(value.similar.namespaces),
             "similar_spaces": .array(value.similar.spaces.map { .strings($0.labels) }),
         ]
         let sizes = value.similar.sizes.map {
@@ -126,6 +126,7 @@ enum ErasureRoutes {
         ]
         return document.adding("pending_shards", progress.pendingShard.map { .strings([$0]) })
             .adding("derived", progress.derived.map { .strings($0) })
+            .adding("copies", progress.copies.map { .strings($0) })
             .adding("warning", progress.warning.map { .string($0) })
             .adding("label_shards", progress.labelShards.map { .strings($0) })
             .adding("records", progress.records.map { .count($0.count) })
@@ -147,6 +148,7 @@ private enum Shapes {
         "waiting_for": .list(.count), "nodes": .list(node),
         "pending_shards?": .texts.described("Other shards that still have copies, or cannot be asked."),
         "derived?": .texts.described("From eraseMemory: the memories made from it, which may contain its text."),
+        "copies?": .texts.described("From eraseMemory: the identical copies, which were erased with it."),
         "warning?": .text.described(
             "Names memories that are current again, and shards that derived omits or that keep erased labels."),
         "records?": .count.described("From eraseRecords: the number of live records that were selected."),
@@ -157,6 +159,7 @@ private enum Shapes {
     static let erasable: Shape = [
         "ids": .texts, "moved": .texts.described("The memories that are now in another namespace."),
         "derived": .texts.described("Other memories that were made from them."), "warning?": .text,
+        "copies": .texts.described("Those of ids that are identical copies in other namespaces."),
         "similar_namespaces?": .texts.described("Other spellings of the namespace that still have a text."),
         "similar_spaces?": Shape.list(.texts).described("Prefixes of other records that may be of the same person."),
         "similar_sizes?": Shape.list(["spaces": .integer, "records": .integer]).described("What each prefix holds."),

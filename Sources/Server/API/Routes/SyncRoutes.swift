@@ -51,9 +51,11 @@ enum SyncRoutes {
             "updated_since": .nullable(sinceText),
         ]
         let revivals = found.value.revivals
+        let versions = found.value.versions
         return try await call.response(
             fields.adding("after_id", afterID.map { .string(memories.last?.id ?? $0) })
                 .adding("revival_times", revivals.isEmpty ? nil : revivals.json)
+                .adding("version_times", versions.isEmpty ? nil : versions.json)
                 .adding("store_id", afterID == nil ? nil : storeID(call)),
             lists: ["memories": ListMember(.loaded(memories)) { $0.memory($1.forPeers) }], at: found.stamp)
     }
@@ -95,6 +97,7 @@ enum SyncRoutes {
         push.storeID = try fields.optionalText("sender_store_id")
         push.removalTimes = try fields.presenceTimes("removal_times")
         push.revivalTimes = try fields.presenceTimes("revival_times")
+        push.earlierVersions = try fields.earlierVersions()
         return push
     }
 }
@@ -115,6 +118,7 @@ extension PushReport {
 
 private enum Shapes {
     static let presenceTimes = Shape.map(.time)
+    static let versionTimes = Shape.map(.list(.time))
 
     static let push: Shape = [
         "sender_agent_id": .text, "memories": .list(.memory), "dry_run?": .dryRun, "deletions?": .texts,
@@ -123,7 +127,7 @@ private enum Shapes {
         "entity_aliases?": Shape.anyObjects,
         "pending_decisions?": .list(["id": .text, "approved": .flag, "decider": .text]),
         "namespace_meta_clears?": .texts, "sender_store_id?": .text, "removal_times?": presenceTimes,
-        "revival_times?": presenceTimes,
+        "revival_times?": presenceTimes, "version_times?": versionTimes,
     ]
 
     static let pushed: Shape = [
@@ -137,6 +141,6 @@ private enum Shapes {
     static let changed: Shape = [
         "memories": .list(.memory), "count": .count, "limit": .count, "updated_since": .text.orNull,
         "earliest_updated_at": .time.orNull, "latest_updated_at": .time.orNull, "after_id?": .text,
-        "revival_times?": presenceTimes, "store_id?": .text,
+        "revival_times?": presenceTimes, "version_times?": versionTimes, "store_id?": .text,
     ]
 }

@@ -143,7 +143,17 @@ enum TransferRoutes {
         for row in try rows(fields, "set_lives", max: few) {
             try batch.addExplicitExpiry(of: row.requiredText("memory_id"), expiry: row.requiredStoredTime("expires_at"))
         }
-        for row in try rows(fields, "subscriptions", max: few) { batch.add(try row.subscription()) }
+        for row in try rows(fields, "subscriptions", max: few) {
+            let subscription = try row.subscription()
+            // In any other store, a webhook would learn of changes that its owner was never meant to see.
+            if try fields.optionalBool("restores") == true {
+                batch.add(subscription)
+            } else {
+                batch.warnings.append(
+                    "left out the subscription \(Validation.shortened(subscription.id)); subscribe again if you want it"
+                )
+            }
+        }
         for (row, value) in try zip(rows(fields, "pending", max: few), fields.elements("pending", isRequired: false)) {
             try PendingFields.check(row)
             guard let pending = PendingFields.pending(value) else {
@@ -213,11 +223,11 @@ enum TransferRoutes {
 
     /// Imports the records of the request in one command. Returns nil if the request has no records.
     private static func importRecords(
-        _ records: [StoredRecord], of fields: BodyFields, rule: ConflictRule, skipsRemoved: Bool, _ call: RouteCall
+        _ records: [StoredRecord], of fields: BodyFields, rule: ConflictRule, _ call: RouteCall
     ) async throws -> (counts: JSONValue, report: RecordImportReport)? {
         if records.isEmpty { return nil }
         let report = try await call.operations.importRecords(
-            records, rule: rule, skipsRemoved: skipsRemoved, call.caller(fields))
+            records, rule: rule, takesAll: call.query.bool("all_records") ?? false, call.caller(fields))
         let counts: JSONValue = [
             "created": .count(report.counts.created), "replaced": .count(report.counts.replaced),
             "skipped": .count(report.counts.skipped), "unchanged": .count(report.counts.unchanged),
@@ -241,7 +251,7 @@ enum TransferRoutes {
         batch = try await call.operations.withoutForeignRows(batch, rule: rule, call.caller(fields))
         let skipsRemoved = try call.query.bool("skip_removed") ?? false
         batch = try await call.operations.reviewed(batch, rule: rule, skipsRemoved: skipsRemoved, call.caller(fields))
-        let records = try await importRecords(listed, of: fields, rule: rule, skipsRemoved: skipsRemoved, call)
+        let records = try await importRecords(listed, of: fields, rule: rule, call)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
         let errors = done.errors + (records?.report.errors ?? [])
@@ -256,7 +266,7 @@ enum TransferRoutes {
         body["merged"] = .object(JSONObject(done.merged.map { ($0.id, .string($0.into)) }))
         if let report = done.details {
             body["created"] = .count(report.created)
-            body["notes"] = .strings(report.notes)
+            body["notes"] = .strings(report.notes + (records?.report.counts.notes ?? []))
             body["replaced"] = .count(report.replaced)
             body["skipped"] = .count(report.skipped)
             body["unchanged"] = .count(report.unchanged)
@@ -343,11 +353,13 @@ private enum Shapes {
     static let export = lists.adding([
         "count?": .count, "exported_at?": .time, "warning?": .text,
         "replaces_rank?": .flag.described("In importRows: a row that wins may lower the priority and the confidence."),
+        "restores?": .flag.described("The file is a backup of this store, so its subscriptions are imported too."),
     ]).named("Export")
 
     static let conflict: Shape = [
         "on_conflict?": Shape.choice(ConflictRule.allCases.map(\.name)).named("ConflictRule"),
-        "skip_removed?": .flag.described("Leave out what was deleted, erased or archived here."),
+        "skip_removed?": .flag.described("Leave out what was deleted or archived here, as with what was erased."),
+        "all_records?": .flag.described("Also store the records that may have been erased here."),
     ]
 
     static let imported = Shape.object([

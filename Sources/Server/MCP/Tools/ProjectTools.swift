@@ -179,7 +179,8 @@ enum ProjectTools {
             if let own = call.project, sharedParent(of: own) == old.namespace, namespace != old.namespace {
                 throw CallFailure(
                     "\(id) is shared with another project, which would see the new text; remember the new fact "
-                        + "without replacing it, or ask the user to run: mneme project move \(old.namespace) \(own) \(id)"
+                        + "without replacing it, or ask the user to run: "
+                        + ["mneme", "project", "move"].shellCommand(with: [old.namespace, own, id])
                 )
             }
             if let namespace, namespace != old.namespace {
@@ -240,7 +241,7 @@ enum ProjectTools {
         case .done(let wasFound): if !wasFound { throw CallFailure.memoryNotFound }
         }
         return joined(
-            ["Forgotten. The user can undo this with: mneme revert \(id)"],
+            ["Forgotten. The user can undo this with: " + ["mneme", "revert"].shellCommand(with: [id])],
             target.subject.flatMap { ShownMemory($0).path }.map(NotePath.adviceAfterRemoval))
     }
 
@@ -292,7 +293,7 @@ enum ProjectTools {
     }
 
     private static func waiting(for id: String) -> JSONValue {
-        .string("Not done yet: this needs approval. The user can give it with: mneme pending approve \(id)")
+        .string("Not done yet: this needs approval. The user can give it with: mneme pending approve \(id.shellWord)")
     }
 
     private static func joined(_ lines: [String], _ last: String?) -> JSONValue {

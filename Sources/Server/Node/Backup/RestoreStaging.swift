@@ -1,5 +1,6 @@
 import Foundation
 import MnemeStore
+import Posix
 
 /// The staging directory in which `mneme restore` builds a data directory before moving it into place.
 ///
@@ -36,12 +37,12 @@ final class RestoreStaging {
             try Self.requireFree(home)
             do {
                 try FileManager.default.createDirectory(
-                    atPath: home, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
+                    atPath: home, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
             } catch {
                 throw Problem(description: "cannot create \(home): \(error.localizedDescription)")
             }
         }
-        let isNew = mkdir(work, 0o750) == 0
+        let isNew = mkdir(work, 0o700) == 0
         guard isNew || errno == EEXIST else { throw ContentCopy.failure("create", work) }
         descriptor = try Self.lock(work, target: target)
         do {
@@ -83,7 +84,7 @@ final class RestoreStaging {
             throw Problem(description: "\(target) is not a directory")
         }
         var names = Set(try files.names(in: target))
-        names.remove(lostAndFound)
+        names.subtract([lostAndFound, GitExclusion.fileName])
         if names.remove(workName) != nil, !names.contains("log"), try files.exists("\(target)/\(workName)/log") {
             // A restore was interrupted after moving `store/` and before moving `log/`.
             names.remove("store")
@@ -135,10 +136,12 @@ final class RestoreStaging {
             try Self.files.syncDirectory(destination)
         }
         try Self.files.removeEmptyDirectory(work)
-        guard destination != target else { return }
-        try Self.files.move(destination, to: target)
-        moved = [target]
-        try Self.files.syncDirectory(Self.parent(of: target))
+        if destination != target {
+            try Self.files.move(destination, to: target)
+            moved = [target]
+            try Self.files.syncDirectory(Self.parent(of: target))
+        }
+        GitExclusion.add(to: target)
     }
 
     /// Removes everything that this restore created.

@@ -1,16 +1,15 @@
 import Logging
 import NIOCore
 import Operations
-import Raft
 
-/// Builds the auth options from the flags of `mneme serve`, and checks at start-up whether authentication is required.
+/// Builds the auth options from the flags of `mneme serve`.
 extension AuthOptions {
-    /// Creates the options from the values of the API key flags, `--require-keys` and `--sync-from`.
+    /// Creates the options from the values of the API key flags, `--allow-keyless` and `--sync-from`.
     /// - Parameter syncFrom: IP addresses, and certificate fingerprints in the format of the mTLS allowlist.
-    public init(sharedKey: String?, requiresKeys: Bool, syncFrom: [String]) throws(ServeConfiguration.Problem) {
+    public init(sharedKey: String?, allowsKeyless: Bool, syncFrom: [String]) throws(ServeConfiguration.Problem) {
         self.init()
         sharedKeyHash = sharedKey.map { SHA256Digest.of(Array($0.utf8)) }
-        self.requiresKeys = requiresKeys
+        self.allowsKeyless = allowsKeyless
         isOwnAddress = { Self.isLoopback($0) || Self.deviceAddresses().contains($0) }
         for peer in syncFrom {
             if let fingerprint = [UInt8](fingerprint: peer) {
@@ -48,36 +47,15 @@ extension ServeConfiguration {
     var effectiveAuthOptions: AuthOptions {
         var options = auth
         options.isExposed =
-            personal?.isOnlyListener != true && !AuthOptions.isLoopback(host) && security?.allowlistFile == nil
+            auth.allowsKeyless && !AuthOptions.isLoopback(host) && security?.allowlistFile == nil
             && security?.requiresClientCertificate != true
         return options
     }
 
-    func checkAuthentication(_ store: MemoryStore, _ started: RecoveredNode, logger: Logger) throws(Problem) {
-        guard store.keyRing().mode != .required, auth.sharedKeyHash == nil else { return }
-        guard auth.requiresKeys else {
-            if effectiveAuthOptions.isExposed {
-                logger.warning("this node listens on \(host) without authentication: \(AuthOptions.warning)")
-            }
+    func warnIfExposed(_ store: MemoryStore, logger: Logger) {
+        guard effectiveAuthOptions.isExposed, store.keyRing().mode != .required, auth.sharedKeyHash == nil else {
             return
         }
-        let applied = store.applied().index
-        // The keys may be in entries that this node has not applied or received yet. Until then it requires a key.
-        if started.recovered.lastIndex.rawValue > applied || (bootstrap.isJoining && applied == 0) {
-            return logger.warning(
-                """
-                --require-keys: this node has not seen the cluster require API keys yet; requests without a key are \
-                refused
-                """
-            )
-        }
-        throw Problem(
-            """
-            --require-keys: this node would be open to unauthenticated callers. Pass --api-key-file, or start it on \
-            loopback without this flag and run 'mneme keys create --agent NAME --may admin' (or 'mneme keys require' \
-            if keys exist). If keys became required while this node was down, one such start is enough for it to catch \
-            up
-            """,
-            isUsage: false)
+        logger.warning("this node listens on \(host) without authentication: \(AuthOptions.warning)")
     }
 }

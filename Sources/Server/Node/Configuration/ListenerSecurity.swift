@@ -24,7 +24,7 @@ public struct ListenerSecurity: Sendable, Equatable {
         nodeFiles = flags.certificates.map(CertificateFiles.init)
         allowlistFile = flags.mtlsAllowlist
         requiresClientCertificate = flags.requiresClientCertificate
-        allowsPlainNodes = flags.plainCallers == .nodes || flags.plainCallers == .all
+        allowsPlainNodes = flags.allowsPlainNodes
         allowsPlainClients = flags.plainCallers == .clients || flags.plainCallers == .all
         if requiresClientCertificate, nodeFiles == nil { throw .init("--require-client-cert requires --certs") }
         if allowsPlainClients, requiresClientCertificate || flags.mtlsAllowlist != nil {
@@ -43,7 +43,7 @@ public struct ListenerSecurity: Sendable, Equatable {
             keyFile = files.key
         case (nil, nil, nil):
             if flags.mtlsAllowlist != nil { throw .init("--mtls-allowlist requires --tls-cert") }
-            if flags.plainCallers != nil { throw .init("--allow-plain requires --certs or --tls-cert") }
+            if allowsPlainClients { throw .init("--allow-plain for clients requires --certs or --tls-cert") }
             return nil
         }
     }

@@ -95,6 +95,7 @@ public struct ServeConfiguration: Sendable {
         security = try ListenerSecurity(flags)
         browserRule = try flags.browserRule()
         transportOptions.addressOverrides = try flags.parsedDetours()
+        transportOptions.requiresOwnPeers = flags.requiresOwnPeers
         peersWereNamed = !flags.peers.isEmpty
         nodeIDSource = flags.nodeIDSource
         var record = try Self.resolveBootstrap(flags, found)

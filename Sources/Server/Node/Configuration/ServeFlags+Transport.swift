@@ -49,6 +49,9 @@ extension ServeFlags {
             problems.append("--join points to cluster '\(cluster)', but --cluster-id is '\(clusterName)'")
         }
         do {
+            let listenHost = try raftHost.map(Self.unbracketed) ?? advertisedAddress()?.host ?? host
+            let listen = PeerAddress(host: listenHost, port: try raftPort ?? advertisedAddress()?.port ?? 0)
+            if requiresOwnPeers, let problem = listen.exposureProblem { problems.append(problem) }
             guard let security = try ListenerSecurity(self), let files = security.nodeFiles else {
                 return (nil, problems)
             }

@@ -1,4 +1,5 @@
 import Foundation
+import Posix
 import Raft
 
 /// A node's data directory: `log/` holds the Raft log and the bootstrap record (`members`), and `store/` the database.
@@ -29,6 +30,9 @@ struct DataDirectory {
     static func open(_ configuration: ServeConfiguration) throws -> DataDirectory {
         let root = configuration.dataDirectory
         let disk = try PosixDisk(path: "\(root)/log")
+        GitExclusion.add(to: root, ifOnly: ["log", "store"])
+        // A log may be open to its group. Only its owner can close it, and others run the node with the owner's consent.
+        chmod(disk.path, 0o700)
         let recorded = try read(disk: disk, nodeID: configuration.nodeID)
         // A joined node's id is in the cluster's configuration, even if its log is still empty.
         let isUnused = try recorded?.isJoining != true && LogIdentity.isReplaceable(disk: disk)

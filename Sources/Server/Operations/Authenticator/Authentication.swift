@@ -7,14 +7,15 @@
 public struct AuthOptions: Sendable {
     /// The SHA-256 of the single shared API key of v0.6.3. That key grants every permission under any agent id.
     public var sharedKeyHash: [UInt8]?
-    /// Whether this node requires a key regardless of the cluster's key mode.
-    public var requiresKeys = false
+    /// Whether anybody may call without a key while the cluster requires none. Otherwise only the node's own user, root
+    /// and the holders of client certificates may.
+    public var allowsKeyless = false
     /// How long a shard accepts keys without hearing from the root of its fleet. Nil means for ever.
     public var keyStalenessSecondsMax: Int64?
     /// The IP addresses and certificate fingerprints of federation peers that may sync without a key.
     public var peerAddresses = Set<String>()
     public var peerFingerprints = Set<[UInt8]>()
-    /// Whether other machines can reach the HTTP port without a client certificate.
+    /// Whether other machines can call without a key or a client certificate, while the cluster requires no key.
     public var isExposed = false
     /// Returns whether an IP address belongs to this machine.
     public var isOwnAddress: @Sendable (String) -> Bool = { $0 == "::1" || $0.hasPrefix("127.") }
@@ -25,6 +26,11 @@ public struct AuthOptions: Sendable {
         anyone who can reach the HTTP port can read and write. To require authentication, run 'mneme keys create \
         --agent NAME --may admin --gradually' on this node's machine and, once all clients have keys, 'mneme keys \
         require'
+        """
+
+    static let keylessRefusal = """
+        without an API key, this node serves only the user who runs it, and root. That user can create keys with \
+        'mneme keys create', or open the node to everybody with 'mneme serve --allow-keyless'
         """
 }
 
@@ -39,6 +45,8 @@ public struct PresentedCredentials: Sendable {
     public var secretInURL: String?
     public var fingerprint: [UInt8]?
     public var subject: String?
+    /// Whether the client is a process of the node's own user or of root.
+    public var isOwnUser = true
 
     public init() {}
 
@@ -58,7 +66,12 @@ public struct PresentedCredentials: Sendable {
 extension Authenticator {
     /// Returns whether this node rejects callers without a key, according to its configuration and `ring`.
     func requiresAuthentication(_ ring: KeyRing) -> Bool {
-        ring.mode == .required || options.auth.requiresKeys || options.auth.sharedKeyHash != nil
+        ring.mode == .required || options.auth.sharedKeyHash != nil
+    }
+
+    /// Returns whether this client may call without a key while none is required.
+    private func admitsWithoutKey(_ credentials: PresentedCredentials) -> Bool {
+        options.auth.allowsKeyless || credentials.isOwnUser || credentials.fingerprint != nil
     }
 
     /// Returns whether `credentials` cannot affect the caller's permissions, in which case `authenticate` need not be
@@ -66,6 +79,7 @@ extension Authenticator {
     public func canSkipAuthentication(for credentials: PresentedCredentials) -> Bool {
         let ring = service.keyRing()
         return ring.mode == .open && !requiresAuthentication(ring) && !credentials.hasMnemeSecret
+            && admitsWithoutKey(credentials)
     }
 
     /// Returns whether `authenticate` would accept `credentials` with the keys that this node has now. It does not wait
@@ -83,7 +97,7 @@ extension Authenticator {
             found = [permit]
         }
         guard found.isEmpty else { return found.contains { $0.key.isActive(at: options.clockNanoseconds()) } }
-        return !refusesUnknown(credentials, ring)
+        return !refusesUnknown(credentials, ring) && admitsWithoutKey(credentials)
     }
 
     /// Returns whether credentials that match no key are refused, instead of being ignored.
@@ -99,7 +113,7 @@ extension Authenticator {
     ///   - unverified: The caller as it would be if authentication were not required.
     ///   - credentials: The keys and the certificate that the request presented.
     ///   - access: The permissions that the request will need.
-    /// - Throws: An authentication failure (HTTP 401), an agent id mismatch (403) or a rate limit error (429).
+    /// - Throws: An authentication failure (HTTP 401), a refusal of the user or the agent id (403), or a rate limit (429).
     public func authenticate(
         _ unverified: Caller, with credentials: PresentedCredentials, for access: Access
     ) async throws(OperationError) -> Caller {
@@ -109,7 +123,8 @@ extension Authenticator {
         let mayBeNew =
             credentials.hasMnemeSecret
             || (ring.mode == .required && (!credentials.secrets.isEmpty || credentials.fingerprint != nil))
-            || (credentials.hasJWT && (ring.mode != .open || requiresAuthentication(ring)))
+            || (credentials.hasJWT
+                && (ring.mode != .open || requiresAuthentication(ring) || !admitsWithoutKey(credentials)))
         let isRefused = refusesUnknown(credentials, ring)
         if isRefused, mayBeNew || !credentials.secrets.isEmpty {
             try authCounters.recordWrongKey(from: unverified.address)
@@ -125,6 +140,10 @@ extension Authenticator {
             tokenRefusals.record(
                 failure, from: unverified.address, at: options.clockNanoseconds(), logger: options.logger)
             throw failure
+        }
+        guard admitsWithoutKey(credentials) else {
+            authCounters.recordRefusal()
+            throw OperationError(.denied(AuthOptions.keylessRefusal))
         }
         if ring.mode == .optional { authCounters.recordKeyless(unverified, at: options.clockNanoseconds()) }
         return unverified

@@ -60,7 +60,7 @@ extension FleetView {
         }
         let state = isReplaced(in: fleet) ? "has been replaced as" : "is a restored or a former copy of"
         return "this cluster \(state) shard '\(name)', and serves nothing; to read or export its data, use "
-            + "`mneme restore --standalone`, and only if that shard is lost, `mneme fleet replace \(name) URLS`"
+            + "`mneme restore --standalone`, and only if that shard is lost, `mneme fleet replace \(name.shellWord) URLS`"
     }
 
     private func noteReplacement(at version: UInt64) {

@@ -50,6 +50,6 @@ extension FleetView {
         guard fleet.recovery.keepsStrayRows else { return nil }
         return "shard '\(fleet.shardName)' hides rows that their owner lacks, because a restore has met a move of "
             + "their subtree; save them with `mneme backup`, `mneme restore --standalone` and "
-            + "`mneme export`, then discard them with `mneme fleet replace \(fleet.shardName) URLS --discard`"
+            + "`mneme export`, then discard them with `mneme fleet replace \(fleet.shardName.shellWord) URLS --discard`"
     }
 }

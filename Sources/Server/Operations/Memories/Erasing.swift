@@ -20,6 +20,8 @@ public struct ErasureProgress: Sendable {
     public var pendingShard: String?
     /// From the call that erases a memory: the memories that were made from it, and may contain its text.
     public var derived: [String]?
+    /// From the same call: the identical copies, which were erased with it.
+    public var copies: [String]?
     /// Names the shards that `derived` does not cover or that may still have the erased labels, and each peer on a line.
     public var warning: String?
     /// From the call that erases records: how many were live, and the other spaces with similar names.
@@ -36,8 +38,8 @@ extension MemoryOperations {
     /// The number of erasures in a list.
     public static let erasuresListedMax = 100
 
-    /// Erases a live, archived or deleted memory, or a pending action, whatever the policy. Repeating the call for an
-    /// erased id only reports the progress.
+    /// Erases a live, archived or deleted memory, or a pending action, whatever the policy. Its identical copies are
+    /// erased too. Repeating the call for an erased id only reports the progress.
     /// - Parameters:
     ///   - id: An id, or a unique prefix of a UUID.
     ///   - waitMilliseconds: How long to wait for all members to finish.
@@ -51,8 +53,11 @@ extension MemoryOperations {
             try await authorizeErasure(caller)
         }
         let command = EraseCommand(id: try await erasedID(of: target, given: id, caller))
+        // The search scans the store. For a series, `erasableIDs` does that once.
+        let seeksCopies = !hasMore && caller.routing.confinedShard == nil
+        let copies = seeksCopies ? try await eraseIdenticalCopies(of: command.id, caller) : []
         let part = try await minedPart(command.id, caller)
-        if let part { await addToCaptureLedger(part, caller) }
+        if let part { await recordErasure(ofPart: part, caller) }
         let silent = try await eraseCopies(of: command.id, caller)
         // The erasure removes the other ids under which peers have this memory.
         let peers = try await read("peers", caller.detached) { reader throws(StoreError) in
@@ -71,9 +76,9 @@ extension MemoryOperations {
             throw OperationError(.service(.outcomeUnknown(reason: reason)))
         }
         let found = try await waitForErasure(of: command.id, committed, milliseconds: waitMilliseconds, caller)
-        // The search scans the store. For a series, `erasableIDs` does that once.
         if hasMore { return found }
         var progress = found.value
+        progress.copies = copies.isEmpty ? nil : copies
         let (derived, warning) = try await derivedIDs(from: [command.id], caller)
         let warnings = [warning].compactMap(\.self) + peers
         progress.warning = warnings.isEmpty ? nil : warnings.joined(separator: "\n")

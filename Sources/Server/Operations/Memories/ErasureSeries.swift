@@ -1,6 +1,8 @@
 /// The memories and approval requests of a subtree, and the other memories that may have their texts.
 public struct ErasableIDs: Sendable {
     public var ids: [String] = []
+    /// Those of `ids` that are identical copies in other namespaces of this shard.
+    public var copies: [String] = []
     /// The memories that were in the subtree, and are now in another namespace.
     public var moved: [String] = []
     public var derived: [String] = []
@@ -58,6 +60,13 @@ extension MemoryOperations {
             }
         }
         if !found.ids.isEmpty { (found.derived, found.warning) = try await derivedIDs(from: found.ids, caller) }
+        let copies = try await identicalCopies(among: found.derived, of: found.ids, caller).filter {
+            !found.moved.contains($0)
+        }
+        // The copies come first, so that an interrupted series finds them again.
+        found.ids = copies + found.ids
+        found.copies = copies
+        found.derived.removeAll(where: copies.contains)
         found.similar = try await SimilarPlaces.find(resembling: namespace, on: self, as: caller).value
         // Erasing a shared root would erase everybody's conversations, so only the adapter can remove these.
         let conversations = found.similar.scopes.map { root, scope in

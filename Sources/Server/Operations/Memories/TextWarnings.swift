@@ -20,7 +20,7 @@ public enum TextWarnings {
         var text = text
         guard case .success(let filter) = filter, filter.redact(&text) > 0 else { return nil }
         return "This text looks like it holds a credential, which every reader of the namespace can now see. "
-            + "To remove it for good: mneme erase \(id)"
+            + "To remove it for good: " + ["mneme", "erase"].shellCommand(with: [id])
     }
 
     /// Whether a correction has far fewer statements than the old text, or lacks the words of most of them.

@@ -5,25 +5,28 @@ private enum ProjectRecord {
 
 /// The result of an import of records.
 public struct RecordImportReport: Sendable {
-    public var counts: MergeReport
-    /// One message for each place where an imported record may have been erased earlier.
-    public var warnings: [String]
-    /// One message for each place where records were left out although they may never have been erased.
+    private static let namedRecordsMax = 100
+
+    public var counts = MergeReport()
+    /// One message for each place where records were left out, because they may have been erased.
+    public var warnings: [String] = []
+    /// One message for each place where records were left out, because the audit log no longer tells.
     public var errors: [String] = []
 
-    fileprivate init(_ review: RecordReview, skipsRemoved: Bool) {
-        let consequence =
-            skipsRemoved
-            ? "so the older ones that the store lacks there were left out"
-            : "and older ones may be back. If so, erase them again"
-        counts = MergeReport()
+    fileprivate init() {}
+
+    fileprivate init(leavingOut review: RecordReview) {
+        let remedy = "To store them anyway, import with --all-records"
         warnings = review.erasedRoots.sorted().map { root in
-            "records were erased in \(root.isEmpty ? "this store" : root + " or below it"), \(consequence)"
+            "records were erased in \(root.isEmpty ? "this store" : root + " or below it"), so the older ones that the "
+                + "store lacks there were left out. \(remedy)"
         }
-        if skipsRemoved {
-            errors = review.unverifiableNamespaces.sorted().map { "older data in \($0): \(UnverifiableRows.error)" }
-        } else if !review.unverifiableNamespaces.isEmpty {
-            warnings.append(UnverifiableRows.warning)
+        errors = review.unverifiableNamespaces.sorted().map {
+            "older records in \($0) were left out, because they may have been erased before the audit log here begins. "
+                + remedy
+        }
+        counts.notes = review.doubtful.prefix(Self.namedRecordsMax).map {
+            "skipped the record '\(Validation.shortened($0.key))' in \($0.space.namespace): it may have been erased"
         }
     }
 }
@@ -36,10 +39,9 @@ private struct RecordReview: Sendable {
     var occupiedProjects = Set<RecordSpace>()
     /// The records that cannot bring back erased data.
     var others: [StoredRecord] = []
+    var doubtful: [StoredRecord] = []
 
-    init(
-        of records: [StoredRecord], rule: ConflictRule, by permit: Permit?, _ reader: StoreReader, at now: Int64
-    ) throws(StoreError) {
+    init(of records: [StoredRecord], by permit: Permit?, _ reader: StoreReader, at now: Int64) throws(StoreError) {
         for space in records.filter({ $0.key.hasSameBytes(as: ProjectRecord.key) }).map(\.space) {
             guard let permit, !permit.may(.admin, in: space.namespace) else { continue }
             let time = Timestamp.text(nanoseconds: now)
@@ -50,11 +52,12 @@ private struct RecordReview: Sendable {
         }
         let coverage = try AuditCoverage(reader)
         for (record, root) in zip(records, try reader.erasedRoots(of: records)) {
-            guard root != nil || coverage.mayLackErasure(of: record), try reader.isNew(record, under: rule, at: now)
-            else {
+            // A record that loses its conflict still enters the log, so any differing one counts.
+            guard root != nil || coverage.mayLackErasure(of: record), try reader.lacks(record, at: now) else {
                 others.append(record)
                 continue
             }
+            doubtful.append(record)
             if let root { erasedRoots.insert(root) } else { unverifiableNamespaces.insert(record.space.namespace) }
         }
     }
@@ -62,10 +65,10 @@ private struct RecordReview: Sendable {
 
 /// The import of exported records.
 extension MemoryOperations {
-    /// Imports records, or none if the caller may not write one of them. With `skipsRemoved`, it leaves out those that
+    /// Imports records, or none if the caller may not write one of them. Without `takesAll`, it leaves out those that
     /// may have been erased. A project's record is only ever added, since the store's agents get their namespace from it.
     public func importRecords(
-        _ records: [StoredRecord], rule: ConflictRule, skipsRemoved: Bool, _ caller: Caller
+        _ records: [StoredRecord], rule: ConflictRule, takesAll: Bool, _ caller: Caller
     ) async throws(OperationError) -> RecordImportReport {
         let whole = ImportRecordsCommand(records, rule: rule)
         if let reason = caller.permit.flatMap(whole.denialReason) { throw OperationError(.denied(by: reason)) }
@@ -73,11 +76,10 @@ extension MemoryOperations {
         _ = try await barrier(.linearizable, caller)
         // A key that may only write must be warned too.
         let review = try await read("erased spaces", .fleet) { reader throws(StoreError) in
-            // A record that loses its conflict still enters the log, so on request any differing one is left out.
-            try RecordReview(of: records, rule: skipsRemoved ? .replace : rule, by: caller.permit, reader, at: now)
+            try RecordReview(of: records, by: caller.permit, reader, at: now)
         }.value
-        var report = RecordImportReport(review, skipsRemoved: skipsRemoved)
-        let kept = (skipsRemoved ? review.others : records).filter {
+        var report = takesAll ? RecordImportReport() : RecordImportReport(leavingOut: review)
+        let kept = (takesAll ? records : review.others).filter {
             !$0.key.hasSameBytes(as: ProjectRecord.key) || !review.occupiedProjects.contains($0.space)
         }
         report.counts.skipped = records.count - kept.count

@@ -1,6 +1,6 @@
 // Compares the rows of an import with what was removed from the store, and with the titles that it has.
 
-/// A memory of an import that was deleted, erased or archived here.
+/// A memory of an import that was deleted or archived here.
 public struct RemovedMemory: Sendable {
     public var memory: Memory
     public var wasArchived: Bool
@@ -43,7 +43,8 @@ extension ImportResult {
 }
 
 extension MemoryOperations {
-    /// Notes in the batch which memories it would bring back, or leaves those out with all that refers to them.
+    /// Leaves out the erased memories with all that refers to them. Notes in the batch which other memories it would
+    /// bring back, or leaves those out too.
     public func reviewed(
         _ given: ImportBatch, rule: ConflictRule, skipsRemoved: Bool, _ caller: Caller
     ) async throws(OperationError) -> ImportBatch {
@@ -51,6 +52,7 @@ extension MemoryOperations {
         // A row that loses its conflict still enters the log, so on request any differing one is left out.
         let rule = skipsRemoved ? .replace : rule
         let found = try await findings(on: given, rule: rule, skipsRemoved: skipsRemoved, caller)
+        batch.leaveOutErasedRows(found)
         batch.reviewTitles(found)
         batch.warnOfForgottenRows(found)
         if skipsRemoved { batch.leaveOutRemovedRows(found) } else { batch.warnOfRemovedRows(found) }
@@ -76,7 +78,7 @@ extension MemoryOperations {
         on batch: ImportBatch, rule: ConflictRule, skipsRemoved: Bool, _ caller: Caller
     ) async throws(OperationError) -> Findings {
         let memories = batch.rows.memories.map(\.memory)
-        let ids = Set(skipsRemoved ? batch.ids : memories.map(\.id) + batch.rows.archived.flatMap(\.memoryIDs))
+        let ids = Set(batch.ids)
         if ids.isEmpty { return Findings() }
         let requests = skipsRemoved ? batch.rest.requests.map(\.pending) : []
         let requestNamespaces = Dictionary(requests.map { ($0.memoryID, $0.namespace) }) { first, _ in first }
@@ -143,8 +145,19 @@ extension ImportBatch {
         errors += found.verdicts.filter { $0.value == .unverifiable }.keys.sorted().map {
             "\($0): \(UnverifiableRows.error)"
         }
-        func isLeftOut(_ id: String) -> Bool { found[id] != .accepted }
-        func excludesHistory(_ id: String) -> Bool { found[id].excludesHistory }
+        leaveOut({ found[$0] != .accepted }, withHistory: { found[$0].excludesHistory })
+    }
+
+    fileprivate mutating func leaveOutErasedRows(_ found: Findings) {
+        func isErased(_ id: String) -> Bool { found[id] == .erased }
+        skipped += rows.memories.count { isErased($0.memory.id) }
+        let named = rows.memories.map(\.memory.id) + rows.archived.flatMap(\.memoryIDs)
+        notes += Set(named.filter(isErased)).sorted().map(MergeReport.noteOnErased)
+        leaveOut(isErased, withHistory: isErased)
+    }
+
+    /// - Parameter excludesHistory: Whether an id's archived texts and links, aliases and approval requests go too.
+    private mutating func leaveOut(_ isLeftOut: (String) -> Bool, withHistory excludesHistory: (String) -> Bool) {
         rows.memories.removeAll { isLeftOut($0.memory.id) }
         rows.links.removeAll { $0.key.ends.contains(where: isLeftOut) }
         signedLinks.removeAll { $0.link.key.ends.contains(where: isLeftOut) }

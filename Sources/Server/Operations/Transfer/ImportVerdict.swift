@@ -4,7 +4,9 @@ enum ImportVerdict: Hashable, Sendable {
     case accepted
     /// It was forgotten or archived here.
     case archived
-    /// It was deleted, purged or erased here. The archive may have a text under its id nonetheless.
+    /// It was erased here, so no import stores it.
+    case erased
+    /// It was deleted or purged here. The archive may have a text under its id nonetheless.
     case deleted(isInArchive: Bool)
     /// Its id is generated, and memories were erased in its namespace. Nothing tells whether it is one of those.
     case possiblyErased
@@ -15,7 +17,7 @@ enum ImportVerdict: Hashable, Sendable {
     var isInArchive: Bool { self == .archived || self == .deleted(isInArchive: true) }
     var isDeleted: Bool { if case .deleted = self { true } else { false } }
     /// Whether `skip_removed` also leaves out its archived texts and links, its aliases and its approval requests.
-    var excludesHistory: Bool { isDeleted || self == .unverifiable }
+    var excludesHistory: Bool { isDeleted || self == .erased || self == .unverifiable }
 }
 
 /// Decides the verdicts of one import, within one read.
@@ -48,6 +50,7 @@ struct ImportJudge {
     ///   its memory, which an earlier batch may have left out.
     mutating func verdict(on id: String, requestNamespace: String?) throws(StoreError) -> ImportVerdict {
         if try reader.memory(id: id) != nil { return .accepted }
+        if try reader.isErased(id) { return .erased }
         let isInArchive = try reader.isArchivedOnRequest(id)
         if try reader.isDeletedOrErased(id) { return .deleted(isInArchive: isInArchive) }
         if isInArchive { return .archived }

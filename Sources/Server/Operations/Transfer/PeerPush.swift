@@ -23,6 +23,7 @@ public struct PeerPush: Sendable {
     public var storeID: String?
     public var removalTimes: [PresenceTime] = []
     public var revivalTimes: [PresenceTime] = []
+    public var earlierVersions: [EarlierVersions] = []
 
     public init(sender: String) { self.sender = sender }
 
@@ -35,6 +36,7 @@ public struct PeerPush: Sendable {
             ("namespace_meta", standards.count), ("namespace_meta_clears", clears.count),
             ("link_removals", unlinks.count), ("link_ends", invalidations.count), ("entity_aliases", aliases.count),
             ("removal_times", removalTimes.count), ("revival_times", revivalTimes.count),
+            ("version_times", earlierVersions.count),
         ]
         return counts.first { $0.1 > Self.itemsMax }?.0
     }
@@ -98,6 +100,10 @@ extension PeerPush {
             Validation.link($0.key) ?? Validation.timestamp($0.validUntil, "valid_until")
         }
         commands[last].aliases = valid(aliases, Validation.alias)
+        let ids = Set(rows.map(\.id))
+        let versions = storeID == nil ? [] : earlierVersions.filter { ids.contains($0.id) }
+        commands[0].revivalTimes = Array(
+            (first.revivalTimes + versions.flatMap(\.presenceTimes)).prefix(CommandLimits.idsMax))
         for index in commands.indices { commands[index].storeID = storeID }
         return (commands, skipped)
     }

@@ -25,6 +25,14 @@ public struct PeerView: Sendable {
     public var record: PeerHealth.Record?
 }
 
+/// One page of a pull. Only a Mneme store gets the two lists of times.
+public struct ChangedMemories: Sendable {
+    public var memories: [Memory]
+    public var limit: Int
+    public var revivals: [PresenceTime] = []
+    public var versions: [EarlierVersions] = []
+}
+
 extension MemoryOperations {
     private static let sinceDefault = 500
     /// Merges the changes that a peer pushed. The idempotency key is ignored, because peers send the memory's id as the
@@ -73,16 +81,21 @@ extension MemoryOperations {
     ///   rows with the same timestamp.
     public func changedMemories(
         since: String?, afterID: String?, limit: Int?, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int, revivals: [PresenceTime])> {
+    ) async throws(OperationError) -> Stamped<ChangedMemories> {
         try fleetView.refuseSyncInFleet()
         try Self.rejectViewingNamespace(caller)
         let limit = min(limit ?? Self.sinceDefault, StoreReader.limitMax)
         return try await query("memories since", caller, needs: .sync) { (reader, _) throws(StoreError) in
-            guard let afterID else { return (try reader.memories(updatedAfter: since, limit: limit), limit, []) }
+            guard let afterID else {
+                return ChangedMemories(memories: try reader.memories(updatedAfter: since, limit: limit), limit: limit)
+            }
             let memories = try reader.memories(updatedSince: since, afterID: afterID, limit: limit)
-            var revivals: [PresenceTime] = []
-            for memory in memories { if let time = try reader.presenceTime(of: memory.id) { revivals.append(time) } }
-            return (memories, limit, revivals)
+            var page = ChangedMemories(memories: memories, limit: limit)
+            for memory in memories {
+                if let time = try reader.presenceTime(of: memory.id) { page.revivals.append(time) }
+                if let versions = try reader.earlierVersions(of: memory) { page.versions.append(versions) }
+            }
+            return page
         }
     }
 

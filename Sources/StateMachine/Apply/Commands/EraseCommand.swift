@@ -17,7 +17,37 @@ public struct EraseCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.erase(id) }
 }
 
+extension Database {
+    /// Whether a memory or an approval request was erased, and has not been written since.
+    package func isErased(_ id: String) throws(StoreError) -> Bool {
+        // The marker outlasts the list of erasures, but requests and early erasures have none.
+        if try heldRemoval(of: id) == .erased { return true }
+        guard try row("SELECT 1 FROM erasures WHERE id = ?1", [.text(id)], { _ in true }) != nil else { return false }
+        let lastKind = try row("SELECT kind FROM changes WHERE id = ?1 ORDER BY number DESC LIMIT 1", [.text(id)]) {
+            $0.int64(0)
+        }
+        return lastKind == nil || lastKind == Int64(ChangeKind.erased.rawValue)
+    }
+}
+
 extension ApplyContext {
+    /// Removes the erased memories from an import. The proposer leaves them out, so one is here only if it was erased
+    /// in between. This entry then has its text, and the nodes must scrub their files again.
+    func removeErasedRows(_ rows: inout ImportCommand, _ report: inout ImportReport) throws(StoreError) {
+        guard meta.has(.importKeepsErasures) else { return }
+        var erased: [String] = []
+        for id in rows.memories.map(\.memory.id) + rows.archived.map(\.memory.id) {
+            if try memory(id: id) == nil, try database.isErased(id) { erased.append(id) }
+        }
+        guard let first = erased.first else { return }
+        _ = try addErasure(of: first)
+        let ids = Set(erased)
+        report.counts.skipped += rows.memories.count { ids.contains($0.memory.id) }
+        for id in ids.sorted() { report.notes.add(MergeReport.noteOnErased(id)) }
+        rows.memories.removeAll { ids.contains($0.memory.id) }
+        rows.archived.removeAll { ids.contains($0.memory.id) }
+    }
+
     fileprivate func erase(_ id: String) throws(StoreError) -> Outcome {
         // A store that is being migrated cannot make the clean copies that scrubbing relies on.
         guard !isMigrating else { return .refused(.migrating, detail: "") }
@@ -33,7 +63,7 @@ extension ApplyContext {
         let earlier = try row(
             "SELECT entry_index FROM erasures WHERE id = ?1 ORDER BY entry_index DESC LIMIT 1", [.text(id)]
         ) { Int($0.int64(0)) }
-        // An import or a federation peer can bring an erased id back, and it must then be erased again.
+        // Below feature level 18, an import can bring an erased id back, and it must then be erased again.
         let lastKind = try row("SELECT kind FROM changes WHERE id = ?1 ORDER BY number DESC LIMIT 1", [.text(id)]) {
             $0.int64(0)
         }

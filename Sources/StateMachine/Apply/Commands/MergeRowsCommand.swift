@@ -29,10 +29,11 @@ extension ApplyContext {
     /// - Parameter extras: the additional rows of a full import.
     func mergeRows(_ command: MergeRowsCommand, extras: ExportExtras? = nil) throws(StoreError) -> Outcome {
         var report = ImportReport()
-        for imported in command.rows.memories where try allows(imported: imported.memory, &report) {
-            try merge(attributed(imported.memory, at: command.rows.at), command.rule, at: command.rows.at, &report)
-        }
         var rows = command.rows
+        try removeErasedRows(&rows, &report)
+        for imported in rows.memories where try allows(imported: imported.memory, &report) {
+            try merge(attributed(imported.memory, at: rows.at), command.rule, at: rows.at, &report)
+        }
         var extras = extras
         try removeForbiddenRows(&rows, &extras, &report)
         if let extras {
@@ -206,6 +207,9 @@ public struct MergeReport: Hashable, Sendable {
     /// Imported memories that were merged into an existing memory with a different id.
     public var merged: [MergedID] = []
     public init() {}
+
+    /// It has no title, because the title was erased too.
+    public static func noteOnErased(_ id: String) -> String { "skipped (\(id)): it was erased here" }
 
     /// The counters, in encoding order.
     static var counts: [WritableKeyPath<MergeReport, Int>] { [\.created, \.replaced, \.unchanged, \.skipped, \.links] }

@@ -5,7 +5,7 @@
 ///
 /// ai-memory v0.6.3 never hears of a purge, so for its rows a purge holds nothing.
 package enum HeldRemoval: Int64 {
-    /// Only a client of this store can bring the id back.
+    /// Nothing brings the id back.
     case erased = 1
     /// It was purged before any peer had its archiving. Peers delete it, and only a later import or revert brings it back.
     case purged = 3

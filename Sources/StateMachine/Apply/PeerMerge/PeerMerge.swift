@@ -15,10 +15,13 @@ struct PeerMerge {
     /// The rows of waiting renames whose text is known to have been written for their own id.
     private var waitingTexts: [Memory] = []
     private var report = PushReport()
+    /// See `EarlierVersions`.
+    private let senderVersions: [String: [Int64]]
 
     init(_ command: PushCommand, in context: ApplyContext) {
         self.context = context
         self.command = command
+        senderVersions = context.meta.has(.concurrentEditIsArchived) ? EarlierVersions.all(in: command) : [:]
     }
 
     /// Whether the rows were pulled, so that the peer has them now. A pushed row may be long outdated at its sender.
@@ -70,7 +73,9 @@ struct PeerMerge {
         switch step {
         case .ignore: break
         case .insert: try insert(incoming)
-        case .update(let live): try update(live, with: incoming)
+        case .update(let live):
+            try archiveIfUnknown(live.memory, toWriterOf: incoming)
+            try update(live, with: incoming)
         case .refresh(let live):
             try write(PushMerge.refreshed(live.memory, by: incoming.withoutPastExpiry(at: command.at)), over: live)
         case .awaitTitle(let takesText):
@@ -108,6 +113,13 @@ struct PeerMerge {
         report.changed += 1
     }
 
+    private func archiveIfUnknown(_ shown: Memory, toWriterOf incoming: Memory) throws(StoreError) {
+        guard let known = senderVersions[incoming.id], incoming.isNewer(than: shown),
+            !incoming.content.hasSameBytes(as: shown.content), !known.contains(Timestamp.parse(shown.updatedAt) ?? .min)
+        else { return }
+        try context.saveToArchive(shown, reason: ArchiveInfo.replacedReason, at: command.at)
+    }
+
     private mutating func update(_ live: MemoryRow, with incoming: Memory) throws(StoreError) {
         let shown = live.memory
         let offered = incoming.withoutPastExpiry(at: command.at)
@@ -128,7 +140,7 @@ struct PeerMerge {
         early.namespace = shown.namespace
         early.updatedAt = context.later(shown.updatedAt, than: shown.updatedAt)
         guard claim.isNewer(than: early), !early.content.hasSameBytes(as: shown.content) else { return }
-        try context.saveToArchive(shown, reason: "replaced by a peer", at: command.at)
+        try context.saveToArchive(shown, reason: ArchiveInfo.replacedReason, at: command.at)
         try write(PushMerge.replacing(shown, by: early, isExact: false), over: live)
     }
 

@@ -11,6 +11,8 @@ package struct ArchiveInfo {
     static let mergedReason = "sync_merged"
     /// The archive reason of a peer's text that differed from the removed memory into which it was merged.
     static let removedHolderReason = "merged into a memory that was removed"
+    /// The archive reason of a text that a peer has replaced without having known it.
+    static let replacedReason = "replaced by a peer"
     /// The archive reason of a text that a peer wrote under a deleted id.
     static let laterTextReason = "written at a peer after its deletion"
 

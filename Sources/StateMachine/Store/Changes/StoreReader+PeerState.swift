@@ -50,6 +50,10 @@ extension StoreReader {
         try database.presenceTime(of: id).map { PresenceTime(id: id, nanoseconds: $0) }
     }
 
+    public func earlierVersions(of memory: Memory) throws(StoreError) -> EarlierVersions? {
+        try database.earlierVersions(of: memory)
+    }
+
     /// Returns when the standard of a namespace was last set or cleared.
     public func standardTime(of namespace: String, ifUnknown fallback: Int64) throws(StoreError) -> PresenceTime {
         let time = try database.standardTime(of: namespace)

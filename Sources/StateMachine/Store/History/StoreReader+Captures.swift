@@ -38,7 +38,7 @@ extension StoreReader {
     ) throws(StoreError) -> JSONValue? {
         guard namespace.hasSuffix("/conversations") else { return nil }
         let part = try history(of: id, before: nil, limit: 1)?.versions.first?.memory
-        if let part, !["mine-claude-code", "mine-codex"].contains(part.source) { return nil }
+        if let part, !part.isFromSession { return nil }
         let lastStore = try database.row(
             "SELECT at FROM changes WHERE id = ?1 AND kind = \(ChangeKind.stored.rawValue) ORDER BY number DESC LIMIT 1",
             [.text(id)]
@@ -56,4 +56,11 @@ extension StoreReader {
         }
         return .object(entry)
     }
+}
+
+extension Memory {
+    fileprivate var isFromSession: Bool { ["mine-claude-code", "mine-codex"].contains(source) }
+
+    /// Whether the `CaptureLedger` covers this memory.
+    public var isCaptured: Bool { isFromSession && namespace.hasSuffix("/conversations") }
 }

@@ -44,6 +44,9 @@ extension StoreReader {
         return ids
     }
 
+    /// Whether a memory or an approval request was erased, and has not been written since.
+    public func isErased(_ id: String) throws(StoreError) -> Bool { try database.isErased(id) }
+
     /// Whether a memory or an approval request was deleted or erased at some time.
     public func isDeletedOrErased(_ id: String) throws(StoreError) -> Bool {
         if try isDeleted(id) { return true }
@@ -55,6 +58,16 @@ extension StoreReader {
         guard try !isArchived(id) else { return false }
         let sql = "SELECT 1 FROM changes WHERE id = ?1 AND kind = \(ChangeKind.purged.rawValue)"
         return try database.row(sql, [.text(id)]) { _ in true } ?? false
+    }
+
+    /// Returns the versions of a memory that are live, archived or in the history, newest first.
+    public func keptVersions(of id: String) throws(StoreError) -> [Memory] {
+        var versions: [Memory] = []
+        try database.forEachVersion(of: id, below: Change.indexMax) { version in
+            versions.append(version)
+            return true
+        }
+        return versions
     }
 
     /// Returns the namespace of a memory's last version, or nil if this store has no text of it.

@@ -72,14 +72,10 @@ extension StoreReader {
         return records.map { record in places.first { $0.mayHaveHeld(record) }?.root }
     }
 
-    /// Whether an import would store a version of the record that the store does not have.
-    public func isNew(_ record: StoredRecord, under rule: ConflictRule, at now: Int64) throws(StoreError) -> Bool {
+    /// Whether the store does not have this version of a record.
+    public func lacks(_ record: StoredRecord, at now: Int64) throws(StoreError) -> Bool {
         guard let found = try database.recordRow(record.space, record.key, at: now), found.isLive else { return true }
-        return switch rule {
-        case .skip: false
-        case .newer: record.updatedNanoseconds > found.record.updatedNanoseconds
-        case .replace: record.updatedNanoseconds != found.record.updatedNanoseconds
-        }
+        return record.updatedNanoseconds != found.record.updatedNanoseconds
     }
 
     /// Leaves out the erasures of spaces without changes, since the erasure of a namespace has some for every person.

@@ -216,7 +216,8 @@ def connect(
     urls = os.environ.get("MNEME_ENDPOINTS", "") if url is None else url
     endpoints = parse_endpoints(urls, prefers_tls=bool(ca or cert or certs))
     uses_tls = any(endpoint.name.startswith("https:") for endpoint in endpoints)
-    credentials = Credentials.of_environment() if key is None else Credentials(key)
+    names = [endpoint.name for endpoint in endpoints]
+    credentials = Credentials.of_environment(names) if key is None else Credentials(key)
     return _client(Cluster(endpoints, (ca, cert, certs) if uses_tls else None, credentials), timeout, agent_id)
 
 
@@ -264,7 +265,7 @@ def open_async(
     """Like `open`, for asyncio. The result is not awaited, and the first call starts the node."""
     node = LocalNode(path, executable)
     try:
-        credentials = Credentials.of_environment()
+        credentials = Credentials.of_environment([node.endpoint.name])
     except ValueError:
         # The key may be meant for another store, and most directories need none.
         credentials = Credentials()

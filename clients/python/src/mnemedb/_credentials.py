@@ -2,6 +2,7 @@
 
 import os
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,10 +15,18 @@ class Credentials:
     def __init__(self, key: str = "", file: str | None = None) -> None:
         self._file = Path(file).absolute() if file else None
         self.headers = _read(self._file) if self._file else _headers(key)
+        self.withheld: str | None = None
+        """Why the key of the environment is not sent."""
 
     @classmethod
-    def of_environment(cls) -> "Credentials":
+    def of_environment(cls, endpoints: Iterable[str]) -> "Credentials":
+        """A key that `mneme` took from a saved connection goes only to the endpoints of that connection."""
         key = os.environ.get("MNEME_API_KEY", "").strip()
+        checksum, _, saved = os.environ.get("MNEME_SAVED_FOR", "").partition(" ")
+        if checksum == _checksum(key) and not set(map(_address, endpoints)) <= set(map(_address, saved.split(","))):
+            credentials = cls()
+            credentials.withheld = f"the key in MNEME_API_KEY was saved for {saved}, and was not sent; pass one as key="
+            return credentials
         return cls(key, None if key else os.environ.get("MNEME_API_KEY_FILE"))
 
     def reload(self, refused: httpx.Headers) -> bool:
@@ -27,6 +36,23 @@ class Credentials:
             with suppress(ValueError):
                 self.headers = _read(self._file)
         return any(refused[name] != value for name, value in self.headers.items())
+
+
+def _checksum(key: str) -> str:
+    """The 32-bit FNV-1a, as `mneme` computes it."""
+    checksum = 0x811C9DC5
+    for byte in os.fsencode(key):
+        checksum = (checksum ^ byte) * 0x01000193 % 2**32
+    return str(checksum)
+
+
+def _address(endpoint: str) -> str:
+    """Removes the differences of spelling."""
+    if endpoint.startswith("unix:"):
+        return endpoint
+    url = httpx.URL(endpoint if "://" in endpoint else f"http://{endpoint}")
+    host = "127.0.0.1" if url.host == "localhost" else url.host
+    return f"{host}:{url.port or (443 if url.scheme == 'https' else 80)}{url.path.rstrip('/')}"
 
 
 def _headers(key: str) -> httpx.Headers:

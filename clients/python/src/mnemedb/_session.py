@@ -26,7 +26,7 @@ import httpx
 from ._connection import Connection, Request, Response
 from ._credentials import Credentials
 from ._endpoints import Endpoint, TLSFiles, tls_context
-from ._errors import Error, LeaseLost, OutcomeUnknown, Refused, Unavailable, refusal
+from ._errors import Error, LeaseLost, OutcomeUnknown, PermissionDenied, Refused, Unavailable, refusal
 from ._io import IO, AsyncIO, BlockingIO
 from ._local import LocalNode
 from ._values import encode
@@ -262,6 +262,8 @@ class Session:
                 return _broken(error, seconds)
             raise
         await pool.keep(endpoint, connection)
+        if response.status_code == 401 and self.cluster.credentials.withheld:
+            raise PermissionDenied(self.cluster.credentials.withheld, 401)
         if response.status_code == 401 and self.cluster.credentials.reload(request.credentials):
             return _Failure("the key was refused, and its file has changed")
         return await self._interpret(call, response, body, deadline)

@@ -54,15 +54,22 @@ class Erasure(Result):
     complete: bool
     """Whether every node has removed the text from its files. If not, they continue by themselves."""
     derived: list[str]
-    """The ids of the corrections and copies of a memory, which are not erased."""
+    """The ids of the corrections and changed copies of a memory, which are not erased."""
     records: int | None
     """How many live records were selected."""
     warning: str | None
+    copies: list[str]
+    """The ids of the identical copies of a memory, which are erased with it."""
 
 
 def parse_erasure(fields: Mapping[str, Any]) -> Erasure:
     return Erasure(
-        fields["erasure"], fields["complete"], fields.get("derived", []), fields.get("records"), fields.get("warning")
+        number=fields["erasure"],
+        complete=fields["complete"],
+        derived=fields.get("derived", []),
+        records=fields.get("records"),
+        warning=fields.get("warning"),
+        copies=fields.get("copies", []),
     )
 
 

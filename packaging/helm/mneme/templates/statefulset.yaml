@@ -55,7 +55,6 @@ spec:
             - serve
             - --data-dir={{ include "mneme.dataDirectory" . }}
             - --host=0.0.0.0
-            - --require-keys
             - --api-key-file=/etc/mneme/key/key
             - --raft-host=0.0.0.0
             - --probe-port=9079
@@ -73,6 +72,10 @@ spec:
             {{- end }}
             {{- if .Values.tlsSecret }}
             - --certs=/etc/mneme/certs/node-$(POD_NUMBER)
+            {{- else if .Values.networkPolicy }}
+            - --allow-plain=nodes
+            {{- else if not (regexMatch "--allow-plain" (join " " .Values.extraArgs)) }}
+            {{- fail "without networkPolicy, any pod could join and get all data: set tlsSecret, or add --allow-plain=nodes to extraArgs" }}
             {{- end }}
             {{- with $site.region }}
             - --region={{ . }}

@@ -5,7 +5,8 @@ import { button, dialog, formDialog, h, problem, repeat, update } from './dom.js
 
 /**
  * @typedef {{id: number, detail: string, set_aside: string[]}} NodeProgress
- * @typedef {{erasure: number, complete: boolean, nodes: NodeProgress[], derived?: string[], warning?: string}} Erasure
+ * @typedef {{erasure: number, complete: boolean, nodes: NodeProgress[], derived?: string[], copies?: string[],
+ *   warning?: string}} Erasure
  */
 
 const pollMilliseconds = 1000;
@@ -30,7 +31,9 @@ function showProgress(erasure, shard, onclose) {
   const derived = (erasure.derived || []).map((id) => h('p.notice.warn', {}, h('code', {}, id),
     ' was derived from this memory and may contain its text. It was not erased.'));
   if (erasure.warning) derived.push(h('p.notice.warn', {}, erasure.warning));
-  const element = dialog(`Erasure ${erasure.erasure}`, [state, ...derived, actions]);
+  const copies = (erasure.copies || []).map((id) => h('p.note', {}, h('code', {}, id),
+    ' was a copy with the same text, and is erased too.'));
+  const element = dialog(`Erasure ${erasure.erasure}`, [state, ...copies, ...derived, actions]);
   const polling = new AbortController();
   element.addEventListener('close', () => polling.abort());
   element.addEventListener('close', onclose);

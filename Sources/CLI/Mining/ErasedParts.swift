@@ -1,0 +1,55 @@
+import JSON
+import StoreAccess
+import TextFormats
+
+/// The parts that were erased in a namespace, whose messages are not mined into it again.
+///
+/// At an erasure, the node writes a record with the part's `mined_keys`. For a note, or a part without keys, it has a hash
+/// of the conversation's id and the time up to which the part was current. The `CaptureLedger` covers captured sessions.
+struct ErasedParts {
+    /// The keys of the erased pieces.
+    private(set) var keys = Set<String>()
+    private var times: [String: Instant] = [:]
+
+    init() {}
+
+    init(of namespace: String, in store: StoreClient) async throws {
+        for (_, entry) in try await store.records(in: namespace, withPrefix: "erased/") {
+            keys.formUnion(entry.texts("messages"))
+            guard let until = entry.time("until") else { continue }
+            times[entry.string("origin")] = max(until, times[entry.string("origin")] ?? until)
+        }
+    }
+
+    /// Until when the erased parts without keys may have held a conversation's messages.
+    func time(of conversation: Conversation) -> Instant? {
+        times[String(conversation.id.prefix { $0 != "#" }).fingerprint]
+    }
+
+    /// Whether this is a note of which a part was erased, and whose file has not changed since it was mined.
+    func hasUnchanged(_ conversation: Conversation) -> Bool {
+        guard let note = conversation.note, let mined = time(of: conversation),
+            let changed = Files.status(note.location)?.st_mtim
+        else { return false }
+        return Instant(seconds: Int64(changed.tv_sec), nanoseconds: Int64(changed.tv_nsec)) <= mined
+    }
+}
+
+extension StoreClient {
+    /// Returns the values of the records in a namespace's space, by the rest of their keys.
+    func records(in namespace: String, withPrefix prefix: String) async throws -> [String: JSONValue] {
+        let space = JSONValue.strings(namespace.split(separator: "/").map(String.init))
+        let read: JSONValue = ["space": space, "key_prefix": .string(prefix), "limit": 1_000]
+        var values: [String: JSONValue] = [:]
+        var cursor: String?
+        repeat {
+            let body: JSONValue = ["reads": [read.adding("cursor", .optional(cursor))]]
+            let page = try await send("POST", "/api/v2/read", body).rows("results").first ?? [:]
+            for record in page.rows("records") {
+                values[String(record.string("key").dropFirst(prefix.count))] = record["value"]
+            }
+            cursor = page["cursor"]?.stringValue
+        } while cursor != nil
+        return values
+    }
+}

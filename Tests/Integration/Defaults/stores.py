@@ -1,0 +1,203 @@
+"""With default settings, data stays in the store for which it was meant, and all of it is kept.
+
+MNEME names the executable.
+"""
+
+import json
+import signal
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from processes import Node, Process, Sandbox, free_port, until  # noqa: E402
+
+
+class Home(unittest.TestCase):
+    def setUp(self):
+        self.sandbox = Sandbox()
+        self.addCleanup(self.sandbox.close)
+        self.home = self.sandbox.home
+        self.sandbox.environment["MNEME_EMBEDDINGS"] = "off"
+        self.addCleanup(self.sandbox.attempt, "personal", "stop")
+
+    def node(self, *flags, **options):
+        node = Node(self.sandbox, *flags, **options)
+        until("a leader", lambda: node.call("GET", "/api/v1/memories"), tolerated=(OSError, AssertionError))
+        return node
+
+    def contents(self, *flags, table="memories"):
+        return [row["content"] for row in json.loads(self.sandbox.run("export", *flags))[table]]
+
+
+class Capture(Home):
+    def setUp(self):
+        super().setUp()
+        self.team = self.node()
+
+    def capture(self, name, connection, **variables):
+        """Ends a turn, and waits until a store has it. Returns what the hook said."""
+        path = self.home / f"{name}.jsonl"
+        turns = [("user", f"Who is {name}?"), ("assistant", f"I have not met {name}.")]
+        path.write_text("".join(json.dumps({
+            "type": role, "uuid": f"{name}-{role}", "sessionId": name, "timestamp": "2100-01-01T00:00:00Z",
+            "message": {"role": role, "content": text}}) + "\n" for role, text in turns))
+        event = {"hook_event_name": "Stop", "session_id": name, "transcript_path": str(path), "cwd": str(self.home)}
+        done = subprocess.run(
+            [self.sandbox.mneme, "mcp", "hook", "--client=claude", "--timeout=60"], input=json.dumps(event),
+            env=self.sandbox.environment | variables, capture_output=True, text=True)
+        if connection:
+            until(name, lambda: name in "".join(self.contents(f"--connection={connection}")), seconds=20)
+        return done.stdout
+
+    def add_team(self):
+        self.sandbox.run("connection", "add", "work", f"--endpoints={self.team.endpoint}", "--use")
+
+    def install(self, *flags):
+        return self.sandbox.run("mcp", "install", "--client=claude", "--yes", *flags)
+
+    def test_it_stays_in_its_store_until_it_is_installed_again(self):
+        self.install("--capture")
+        self.capture("zed", "personal", MNEME_ENDPOINTS=self.team.endpoint)
+        self.add_team()
+        self.install("--hooks")
+        self.capture("ann", "personal")
+        self.assertEqual(self.contents("--connection=work"), [])
+        self.assertIn(f"captured in the nodes at {self.team.endpoint}", self.install("--capture"))
+        self.sandbox.run("connection", "use", "personal")
+        self.capture("bob", "work")
+        self.sandbox.run("connection", "remove", "work")
+        self.assertIn("the connection 'work' is gone", self.capture("eve", None))
+
+    def test_an_installation_without_a_saved_choice_keeps_its_present_store(self):
+        settings = {"connections": {"work": {"endpoints": self.team.endpoint}}, "default": "work"}
+        (self.home / ".config/mneme").mkdir(parents=True)
+        (self.home / ".config/mneme/connections.json").write_text(json.dumps(settings))
+        self.install("--capture")
+        self.sandbox.run("connection", "use", "personal")
+        self.capture("ann", "work")
+
+
+class Directories(Home):
+    def test_git_stages_no_data_and_no_key(self):
+        subprocess.run(["git", "init", "--quiet"], cwd=self.home, env=self.sandbox.environment, check=True)
+        self.addCleanup(self.sandbox.attempt, "personal", "stop", "--directory=memory")
+        self.sandbox.run("start", "memory")
+        self.sandbox.run("certs", "create", "--nodes=localhost")
+        node = self.node()
+        self.sandbox.run("connection", "add", "work", f"--endpoints={node.endpoint}", "--api-key=secret", "--use")
+        self.sandbox.run("backup", "backup.tar")
+        self.sandbox.run("restore", "--from=backup.tar", "--data-dir=restored")
+        (self.home / "mixed").mkdir()
+        (self.home / "mixed/notes.txt").touch()
+        self.node(data=str(self.home / "mixed")).kill()
+        self.assertFalse((self.home / "mixed/.gitignore").exists())
+        untracked = subprocess.run(
+            ["git", "ls-files", "--others", "--exclude-standard", "--exclude=/*.log", "--exclude=/mixed"],
+            cwd=self.home, env=self.sandbox.environment, capture_output=True, text=True, check=True)
+        self.assertEqual(untracked.stdout.split(), ["backup.tar"])
+
+    def test_a_directory_that_has_only_the_ignore_file_takes_a_restore(self):
+        self.sandbox.run("backup", "backup.tar", f"--endpoints={self.node().endpoint}")
+        (self.home / "emptied").mkdir()
+        (self.home / "emptied/.gitignore").write_text("*\n")
+        self.sandbox.run("restore", "--from=backup.tar", "--data-dir=emptied")
+
+    def test_a_server_refuses_the_directory_of_a_personal_node(self):
+        self.sandbox.run("remember", "We deploy on Tuesdays", "--connection=personal")
+        self.sandbox.run("personal", "stop")
+        directory = self.home / ".local/share/mneme"
+        server = Process(self.sandbox, self.sandbox.mneme, "serve", "--port=0", f"--data-dir={directory}")
+        self.assertNotEqual(server.child.wait(20), 0)
+        self.assertIn(f"--data-dir {directory}/data", server.log())
+        server.kill()
+        node = self.node(data=f"{directory}/data")
+        self.assertEqual(self.contents(f"--endpoints={node.endpoint}"), ["We deploy on Tuesdays"])
+
+
+class Peers(Home):
+    def test_the_sync_daemon_refuses_a_mneme_store(self):
+        own, peer = self.node(), self.node()
+        own.store("private")
+        daemon = Process(
+            self.sandbox, self.sandbox.mneme, "sync-daemon", f"--peers=http://{peer.endpoint}",
+            f"--endpoints={own.endpoint}", f"--state={self.home}/state")
+        self.assertEqual(daemon.child.wait(20), 1)
+        self.assertIn("--quorum-peers", daemon.log())
+        self.assertEqual(peer.call("GET", "/api/v1/memories")["memories"], [])
+
+    def test_only_an_edit_that_loses_to_one_made_apart_is_archived(self):
+        ports = [free_port(), free_port()]
+
+        def start(side):
+            peer = f"--quorum-peers=http://127.0.0.1:{ports[1 - side]}"
+            return self.node("--quorum-writes=1", peer, port=ports[side], data=str(self.home / str(side)))
+
+        def stop(side):
+            nodes[side].child.send_signal(signal.SIGTERM)
+            nodes[side].child.wait()
+            nodes[side].kill()
+
+        def wait_for(text):
+            until(text, lambda: all(self.contents(f"--endpoints={node.endpoint}") == [text] for node in nodes))
+            return [text for node in nodes for text in self.contents(f"--endpoints={node.endpoint}", table="archived")]
+
+        nodes = [start(0), start(1)]
+        path = "/api/v1/memories/" + nodes[0].store("rota", "first")
+        wait_for("first")
+        for number, side in enumerate([1, 0, 0, 1, 1, 0]):
+            nodes[side].call("PUT", path, {"content": f"turn {number}"})
+            self.assertEqual(wait_for(f"turn {number}"), [])
+        stop(1)
+        nodes[0].call("PUT", path, {"content": "the earlier edit"})
+        stop(0)
+        nodes[1] = start(1)
+        for text in "a draft", "the later edit":
+            nodes[1].call("PUT", path, {"content": text})
+        nodes[0] = start(0)
+        self.assertEqual(wait_for("the later edit"), ["the earlier edit"])
+
+
+class FleetBackups(Home):
+    def setUp(self):
+        super().setUp()
+        self.shards = [self.node(f"--cluster-id=shard{n}", f"--raft-port={free_port()}") for n in (1, 2)]
+        self.sandbox.environment["MNEME_ENDPOINTS"] = self.shards[0].endpoint
+        self.sandbox.run("fleet", "add", "s2", self.shards[1].endpoint, attempts=20)
+        self.sandbox.run("fleet", "place", "eu/**", "--shard=s2", attempts=5)
+        for namespace in "eu", "us":
+            self.sandbox.run("remember", "We deploy on Tuesdays", "-n", namespace)
+        self.backups = self.home / "backups"
+        self.backups.mkdir()
+
+    def test_the_timer_saves_every_shard(self):
+        upload = self.home / "upload"
+        upload.write_text('#!/bin/sh\nmkdir -p "offsite/$2" && cp "$1" "offsite/$2"\n')
+        upload.chmod(0o755)
+        for shard in *self.shards, self.shards[0]:
+            said = self.sandbox.run("backup", "backups", "--keep=2", f"--upload={upload}", f"--endpoints={shard.endpoint}")
+            self.assertIn("verified", said)
+        manifests = [json.loads((backup / "fleet.json").read_text()) for backup in self.backups.iterdir()]
+        self.assertEqual([[shard["memories"] for shard in one["shards"]] for one in manifests], [[1, 1], [1, 1]])
+        self.assertEqual(len(list(self.home.glob("offsite/*"))), 2)
+        self.assertEqual(list(self.home.glob("offsite/*/s?.tar")), [])
+        self.assertIn("created_at", json.dumps(self.shards[0].call("GET", "/cluster/v1/registers/last-backup")))
+
+    def test_a_single_file_needs_the_name_of_its_shard(self):
+        for path in "one.tar", "-":
+            done = self.sandbox.attempt("backup", path)
+            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertIn("--shard s1", done.stderr)
+        self.assertIn("cluster shard2", self.sandbox.run("backup", "one.tar", "--shard=s2"))
+
+    def test_the_timer_saves_its_own_shard_while_another_is_down(self):
+        self.shards[1].kill()
+        done = self.sandbox.attempt("backup", "backups", "--keep=2", "--timeout=2")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("only the shard s1 was saved", done.stderr)
+        self.assertEqual([path.suffix for path in self.backups.iterdir()], [".tar"])
+
+
+if __name__ == "__main__":
+    unittest.main()
