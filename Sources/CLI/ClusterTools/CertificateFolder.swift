@@ -202,6 +202,7 @@ public struct CertificateFolder: Sendable {
     /// - Returns: The path of the temporary file.
     private func stage(_ bytes: [UInt8], for file: String, mode: mode_t) throws(ToolError) -> [CChar] {
         try GitExclusion.createDirectory((file as NSString).deletingLastPathComponent)
+        if mode & 0o044 == 0 { GitExclusion.add(path: file) }
         var temporary = Array("\(file).XXXXXX".utf8CString)
         let descriptor = mkstemp(&temporary)
         guard descriptor >= 0 else { throw ToolError("write \(file)", errno: errno) }

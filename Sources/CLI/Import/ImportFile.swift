@@ -124,6 +124,7 @@ package enum ImportFile {
     }
 
     private static func backupError(_ name: String, _ path: String, _ importCommand: String) -> ToolError {
+        let path = path.hasPrefix("-") && path != "-" ? "./" + path : path
         let restore = ["mneme", "restore", "--from", path, "--data-dir", "restored", "--standalone"].shellCommand
         return ToolError(
             """

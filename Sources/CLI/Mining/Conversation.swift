@@ -105,6 +105,8 @@ struct Conversation {
     var isShort = false
     /// The keys of pieces that were stored before and then removed by the user.
     var removedKeys = Set<String>()
+    /// For a note, the outlines of the parts that were erased.
+    var erasedOutlines = Set<String>()
     /// The ids of the sessions whose messages this one may repeat.
     var origins = Set<String>()
     /// For a fork whose copied messages get new timestamps: when it was made, and when its origin began.
@@ -159,13 +161,13 @@ struct Conversation {
         return count
     }
 
-    /// Gives each message of a chat a key from its speaker and its time, which later exports repeat. Without an id or a
-    /// date, only its text would tell one chat from another.
+    /// Gives each message of a chat a key from its time, or else its speaker, which later exports repeat. Without an id
+    /// or a date, only its text would tell one chat from another.
     mutating func addChatKeys() {
         guard !format.isSession, note == nil, !id.isEmpty || createdAt != nil else { return }
         var counts: [String: Int] = [:]
         for (index, message) in messages.enumerated() {
-            let name = "\(id) \(createdAt?.seconds ?? 0) \(message.label ?? "") \(message.time?.seconds ?? 0)"
+            let name = "\(id) \(createdAt?.seconds ?? 0) \(message.time?.seconds.description ?? message.label ?? "")"
             counts[name, default: 0] += 1
             messages[index].key = "\(name) \(counts[name, default: 0])"
         }
@@ -241,7 +243,8 @@ struct Conversation {
                 if index == 0 { parts[parts.count - 1].messages += 1 }
             }
         }
-        return parts
+        guard !erasedOutlines.isEmpty else { return parts }
+        return parts.map { erasedOutlines.contains($0.text.sizeOutline) ? Part(time: $0.time) : $0 }
     }
 
     /// Returns the keys of the pieces up to a time whose lines are not all in the texts of the stored parts.

@@ -100,6 +100,17 @@ final class MinedNamespace {
         return !first.isEmpty && !first.contains { $0.title.hasPrefix(title) || $0.opening == opening }
     }
 
+    /// Returns an id for a conversation that has none. A hash of its first message would outlast an erasure in its other
+    /// parts, so that is used only without a date, or if the conversation is already stored under it.
+    func id(ofUnnamed conversation: Conversation, original: Conversation) -> String {
+        var whole = conversation
+        whole.removedKeys = []
+        let seconds = conversation.createdAt?.seconds
+        let hashes = [whole, original].map { "\(seconds ?? 0) \($0.title) \($0.messages[0].text)".fingerprint }
+        let stored = hashes.first { conversations[Self.key(conversation.format.source, $0)] != nil }
+        return stored ?? seconds.map { "\($0) \(conversation.name)".fingerprint } ?? hashes[0]
+    }
+
     /// Returns the id of a note whose file is also in another checkout, which this run has read or an earlier one did.
     func exclusiveID(of note: Conversation, fingerprint: String) -> String? {
         guard let location = note.note?.location, let id = noteIDs.exclusiveID(of: location) else { return nil }

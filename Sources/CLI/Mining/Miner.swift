@@ -86,6 +86,7 @@ package final class Miner {
     func add(_ conversation: Conversation) async throws {
         var conversation = conversation
         if let until = options.until { conversation.end(at: until) }
+        let original = conversation
         let isRedacted = conversation.note == nil || options.redaction == .all
         if let filter, isRedacted, !options.onlyCleans { summary.credentials += conversation.redact(with: filter) }
         summary.conversations += 1
@@ -112,6 +113,7 @@ package final class Miner {
             namespace.seen[MinedNamespace.key(conversation.format.source, conversation.id)] = ("", nil)
             return summary.skip(conversation, .removed)
         }
+        if conversation.note != nil { conversation.erasedOutlines = namespace.erased.outlines(of: conversation) }
         conversation.addChatKeys()
         if namespace.ledger != nil { conversation.addOutlines() }
         if options.isCapture {
@@ -130,7 +132,7 @@ package final class Miner {
         guard let first = parts.first else {
             return summary.skip(conversation, conversation.isShort ? .tooShort : .noText)
         }
-        guard let id = try await identify(conversation, parts, in: namespace) else {
+        guard let id = try await identify(conversation, parts, original: original, in: namespace) else {
             return summary.skip(conversation, .repeated)
         }
         var stored = namespace.take(id, from: source, beginning: first.text.fingerprint)
@@ -164,15 +166,13 @@ package final class Miner {
 
     /// Returns the id under which a conversation is stored, or nil if this run has already read the same text. Two
     /// different texts with one id are both kept, unless their times say which is newer.
+    /// - Parameter original: The conversation as it was read. An earlier run may have stored it without redaction.
     private func identify(
-        _ conversation: Conversation, _ parts: [Conversation.Part], in namespace: MinedNamespace
+        _ conversation: Conversation, _ parts: [Conversation.Part], original: Conversation, in namespace: MinedNamespace
     ) async throws -> String? {
-        var whole = conversation
-        whole.removedKeys = []
-        let start = "\(conversation.createdAt?.seconds ?? 0) \(whole.title) \(conversation.messages[0].text)"
         let fingerprint = parts.map(\.text.fingerprint).joined().fingerprint
         let opening = MinedNamespace.opening(of: parts[0].text)
-        var id = conversation.id.isEmpty ? start.fingerprint : conversation.id
+        var id = conversation.id.isEmpty ? namespace.id(ofUnnamed: conversation, original: original) : conversation.id
         id = namespace.exclusiveID(of: conversation, fingerprint: fingerprint) ?? id
         // A session keeps its id when its first message is taken back, removed, or no longer counts as the user's.
         let canChangeOpening = conversation.omitted[.otherBranch] != nil || conversation.updatedAt != nil
@@ -188,7 +188,9 @@ package final class Miner {
                     try await flush()
                     break
                 }
-            } else if isIDReliable || !namespace.holdsAnother(than: conversation.title, opening, at: key) {
+            } else if isIDReliable || !namespace.holdsAnother(than: conversation.title, opening, at: key)
+                || !namespace.holdsAnother(than: original.title, MinedNamespace.opening(of: original.messages[0].pieces[0]), at: key)
+            {
                 break
             }
             id += "#" + opening
@@ -224,7 +226,7 @@ package final class Miner {
                 ?? candidates.first(where: { !$0.isEdited })
             {
                 let isRenamed =
-                    number == 1 && conversation.format.isSession && old.isTitledByOpening && !old.isEdited
+                    number == 1 && conversation.note == nil && old.isTitledByOpening && !old.isEdited
                     && old.opening != MinedNamespace.opening(of: part.text)
                 if isRenamed { title = namespace.reserve(conversation.title) }
                 let isChanged = old.fingerprint != fingerprint
@@ -238,7 +240,8 @@ package final class Miner {
             }
             if memory == nil {
                 // A title that quotes another part would outlast the erasure of that part.
-                let first = isCaptured ? "Conversation \(id.suffix(8))" : title ?? conversation.title
+                let isQuote = isCaptured || (conversation.name.isEmpty && conversation.note == nil)
+                let first = isQuote ? "Conversation \(id.suffix(8))" : title ?? conversation.title
                 let name = namespace.reserve(number == 1 ? conversation.title : "\(first) (part \(number))")
                 title = title ?? (number == 1 ? name : first)
                 let metadata = conversation.addingNote(to: metadata, storedAs: name, isChanged: true)

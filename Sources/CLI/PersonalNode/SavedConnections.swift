@@ -48,10 +48,9 @@ public struct SavedConnections: Sendable {
     public var byName: [String: SavedConnection] = [:]
     /// The connection of commands and agents that name no store.
     public private(set) var defaultName: String?
-    /// Where agents that follow the default capture their conversations, by the file that has their entry. Under
-    /// `otherEntries` is the first default, for the entries that were installed while it never changed.
-    private var captureNames: [String: String] = [:]
-    private static let otherEntries = "*"
+    /// The default before its first change, if there was one.
+    private var firstDefault: String?
+    private let directory: String
     private let file: SettingsFile
 
     /// Returns the directory of the user's settings: `$XDG_CONFIG_HOME/mneme`, or else `~/.config/mneme`.
@@ -63,7 +62,8 @@ public struct SavedConnections: Sendable {
     }
 
     public init(_ environment: [String: String]) throws(ToolError) {
-        file = SettingsFile(path: Self.directory(environment) + "/connections.json")
+        directory = Self.directory(environment)
+        file = SettingsFile(path: directory + "/connections.json")
         // A service account may be unable to enter its home directory, and has no connections then.
         guard access(file.path, F_OK) == 0 else { return }
         let bytes = try file.text(of: file.read())
@@ -79,28 +79,16 @@ public struct SavedConnections: Sendable {
             byName[member.key] = connection
         }
         defaultName = json["default"]?.stringValue
-        for member in json["capture"]?.objectValue?.members ?? [] {
-            captureNames[member.key] = member.value.stringValue
-        }
+        firstDefault = json["first_default"]?.stringValue
     }
 
-    /// Changes the default. **Captured conversations stay with the store for which capture was installed.**
     public mutating func setDefault(_ name: String?) {
-        captureNames[Self.otherEntries] = captureName(forEntryIn: Self.otherEntries)
+        firstDefault = captureName
         defaultName = name
     }
 
-    /// Returns the connection in which an entry that follows the default captures.
-    public func captureName(forEntryIn path: String) -> String {
-        captureNames[path] ?? captureNames[Self.otherEntries] ?? defaultName ?? Self.personal
-    }
-
-    /// Makes an entry capture in the present default. Returns whether that is a change, which must be saved.
-    public mutating func captureInDefault(forEntryIn path: String) -> Bool {
-        guard captureName(forEntryIn: path) != defaultName ?? Self.personal else { return false }
-        captureNames[path] = defaultName ?? Self.personal
-        return true
-    }
+    /// Where a hook captures that names no connection, and whose entry follows the default.
+    public var captureName: String { firstDefault ?? defaultName ?? Self.personal }
 
     /// Returns the connection with this name, or nil for the personal node.
     public func connection(named name: String) throws(ToolError) -> SavedConnection? {
@@ -118,11 +106,10 @@ public struct SavedConnections: Sendable {
 
     public func save() throws(ToolError) {
         let json: JSONValue = [
-            "capture": .object(JSONObject(captureNames.map { ($0.key, .string($0.value)) })),
             "connections": .object(JSONObject(byName.map { ($0.key, $0.value.json) })),
-            "default": .nullable(defaultName),
+            "default": .nullable(defaultName), "first_default": .nullable(firstDefault),
         ]
         try file.write(Array((json.text + "\n").utf8), isPrivate: true)
-        GitExclusion.add(to: URL(fileURLWithPath: file.path).deletingLastPathComponent().path)
+        GitExclusion.add(to: directory)
     }
 }

@@ -71,11 +71,11 @@ public struct StoreConnection: Equatable, Sendable {
         if flags.connection != nil || endpoints == nil {
             try choose(flags.connection ?? value(SavedConnections.variable), among: try readSaved(), environment)
         }
-        if keyScope?.allows(endpoints ?? "") == false { useSavedKey() }
+        certificates = flags.certificates ?? certificates
+        if keyScope?.allows(endpoints ?? "", trust: trust) == false { useSavedKey() }
         if flags.apiKey != nil { keyScope = nil }
         if apiKey?.allSatisfy(\.isWhitespace) == false || flags.apiKey != nil { apiKeyFile = nil }
         apiKey = flags.apiKey ?? (apiKeyFile == nil ? apiKey : nil)
-        certificates = flags.certificates ?? certificates
         lease = flags.lease ?? value(ClientOptions.leaseVariable)
     }
 

@@ -24,8 +24,11 @@ package struct SavedKeyScope: Hashable, Sendable {
         self.init(key: key, endpoints: String(text.dropFirst(prefix.count)))
     }
 
-    package func allows(_ list: String) -> Bool {
+    /// A key that was saved for TLS is never sent without it.
+    package func allows(_ list: String, trust: ClientTrust? = nil) -> Bool {
         Endpoint.addresses(in: list).isSubset(of: Endpoint.addresses(in: endpoints))
+            && Endpoint.addresses(in: list, trust: trust, where: { $0.trust == nil })
+                .isSubset(of: Endpoint.addresses(in: endpoints, where: { $0.trust == nil }))
     }
 
     /// Explains a 401 from a node that did not get the key.
@@ -42,10 +45,12 @@ package struct SavedKeyScope: Hashable, Sendable {
 
 extension Endpoint {
     /// Returns the addresses in a comma-separated list, without the differences of spelling.
-    package static func addresses(in text: String) -> Set<String> {
+    package static func addresses(
+        in text: String, trust: ClientTrust? = nil, where isIncluded: (Endpoint) -> Bool = { _ in true }
+    ) -> Set<String> {
         // An invalid list is reported where it is used.
-        guard let list = try? list(parsing: text, trust: nil) else { return [text] }
-        let names = list.map { $0.socketPath == nil ? $0.authority + $0.pathPrefix : $0.description }
+        guard let list = try? list(parsing: text, trust: trust) else { return [text] }
+        let names = list.filter(isIncluded).map { $0.socketPath == nil ? $0.authority + $0.pathPrefix : $0.description }
         return Set(names.map { $0.hasPrefix("localhost:") ? "127.0.0.1" + $0.dropFirst("localhost".count) : $0 })
     }
 }

@@ -132,13 +132,13 @@ class Mining(Store):
     # Two messages fill a part.
     TEXTS = [f"{word} " * (4_000 // (len(word) + 1)) for word in ("one", "two", SECRET, "four", "five", "six")]
 
-    def mine(self, texts, *flags, id="chat"):
+    def mine(self, texts, *flags, id="chat", title="Doors"):
         mapping = {
             str(n): {"parent": str(n - 1) if n else None, "message": {
                 "author": {"role": "assistant" if n % 2 else "user"}, "create_time": 1.7e9 + n,
                 "content": {"parts": [text]}}}
             for n, text in enumerate(texts)}
-        chat = {"id": id, "title": "Doors", "create_time": 1.7e9, "update_time": 1.7e9 + len(texts), "mapping": mapping}
+        chat = {"id": id, "title": title, "create_time": 1.7e9, "update_time": 1.7e9 + len(texts), "mapping": mapping}
         return self.said("mine", self.write("conversations.json", json.dumps([chat])), *flags)
 
     def stored(self):
@@ -165,6 +165,36 @@ class Mining(Store):
         self.mine(self.TEXTS, "-n", "elsewhere")
         self.assertIn(SECRET, self.stored())
 
+    def test_no_other_part_quotes_the_first_message(self):
+        self.mine([SECRET, *self.TEXTS[3:]], title="")
+        self.erase_all_with(SECRET)
+        self.assertNotEqual(self.contents(), [])
+        self.assert_in_no_file(SECRET)
+
+    def test_a_part_stays_out_of_the_namespace_that_it_has_left(self):
+        self.mine(self.TEXTS)
+        [id] = [row["id"] for row in self.export()["memories"] if SECRET in row["content"]]
+        self.node.call("PUT", f"/api/v1/memories/{id}", {"namespace": "other", "metadata": {"seen": True}})
+        self.erase_all_with(SECRET)
+        self.mine(self.TEXTS)
+        self.assertNotIn(SECRET, self.stored())
+
+    def test_a_renamed_speaker_brings_nothing_back(self):
+        posts = [{"type": "message", "user": "U1", "ts": f"170000000{n}.0", "text": SECRET} for n in range(3)]
+        for name in "Ann", "Ann Lee":
+            self.write("slack/users.json", json.dumps([{"id": "U1", "profile": {"real_name": name}}]))
+            self.write("slack/doors/2023-11-14.json", json.dumps(posts))
+            self.said("mine", "slack")
+            if name == "Ann":
+                self.erase_all_with(SECRET)
+        self.assertEqual(self.contents(), [])
+
+    def test_a_credential_in_the_first_message_is_replaced_in_place(self):
+        for flags in ["--no-redact"], []:
+            self.mine([f"{TOKEN} is mine", "two", "three"], *flags, title="")
+        [row] = self.export()["memories"]
+        self.assertNotIn(TOKEN, row["title"] + row["content"])
+
     def test_a_part_without_keys_stays_out(self):
         self.mine(self.TEXTS)
         for row in self.export()["memories"]:
@@ -178,8 +208,10 @@ class Mining(Store):
         self.write("notes/door.md", SECRET)
         self.said("mine", "notes")
         self.erase_all_with(SECRET)
-        self.said("mine", "notes")
-        self.assertEqual(self.contents(), [])
+        for _ in range(2):
+            self.said("mine", "notes")
+            self.assertEqual(self.contents(), [])
+            self.write("notes/door.md", SECRET)
         records = json.dumps(self.export()["records"])
         self.assertNotIn("door", records)
         self.assertNotIn(hashlib.sha256(SECRET.encode()).hexdigest()[:16], records)

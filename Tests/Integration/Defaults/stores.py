@@ -44,8 +44,9 @@ class Capture(Home):
             "type": role, "uuid": f"{name}-{role}", "sessionId": name, "timestamp": "2100-01-01T00:00:00Z",
             "message": {"role": role, "content": text}}) + "\n" for role, text in turns))
         event = {"hook_event_name": "Stop", "session_id": name, "transcript_path": str(path), "cwd": str(self.home)}
+        [group] = json.loads((self.home / ".claude/settings.json").read_text())["hooks"]["Stop"]
         done = subprocess.run(
-            [self.sandbox.mneme, "mcp", "hook", "--client=claude", "--timeout=60"], input=json.dumps(event),
+            ["sh", "-c", group["hooks"][0]["command"].replace(" || ", " --timeout=60 || ")], input=json.dumps(event),
             env=self.sandbox.environment | variables, capture_output=True, text=True)
         if connection:
             until(name, lambda: name in "".join(self.contents(f"--connection={connection}")), seconds=20)
@@ -75,8 +76,21 @@ class Capture(Home):
         (self.home / ".config/mneme").mkdir(parents=True)
         (self.home / ".config/mneme/connections.json").write_text(json.dumps(settings))
         self.install("--capture")
+        hooks = self.home / ".claude/settings.json"
+        hooks.write_text(hooks.read_text().replace(" --capture-in work", ""))
         self.sandbox.run("connection", "use", "personal")
         self.capture("ann", "work")
+
+    def test_it_stays_when_the_file_of_its_entry_moves(self):
+        self.add_team()
+        self.sandbox.run("connection", "use", "personal")
+        self.install("--capture")
+        self.sandbox.run("connection", "use", "work")
+        (self.home / ".claude.json").rename(self.home / "linked.json")
+        (self.home / ".claude.json").symlink_to("linked.json")
+        self.install("--hooks")
+        self.capture("ann", "personal")
+        self.assertIn("Conversations are captured in the nodes", self.install("--connection=work"))
 
 
 class Directories(Home):
@@ -92,11 +106,19 @@ class Directories(Home):
         (self.home / "mixed").mkdir()
         (self.home / "mixed/notes.txt").touch()
         self.node(data=str(self.home / "mixed")).kill()
-        self.assertFalse((self.home / "mixed/.gitignore").exists())
+        self.sandbox.run("certs", "create", "--nodes=localhost", "--directory=mixed")
         untracked = subprocess.run(
-            ["git", "ls-files", "--others", "--exclude-standard", "--exclude=/*.log", "--exclude=/mixed"],
+            ["git", "ls-files", "--others", "--exclude-standard", "--exclude=/*.log"],
             cwd=self.home, env=self.sandbox.environment, capture_output=True, text=True, check=True)
-        self.assertEqual(untracked.stdout.split(), ["backup.tar"])
+        self.assertEqual(untracked.stdout.split(), ["backup.tar", "mixed/.gitignore", "mixed/ca.crt", "mixed/notes.txt"])
+
+    def test_linked_settings_leave_their_repository_alone(self):
+        (self.home / ".config/mneme").mkdir(parents=True)
+        (self.home / "dotfiles").mkdir()
+        (self.home / "dotfiles/connections.json").write_text("{}")
+        (self.home / ".config/mneme/connections.json").symlink_to(self.home / "dotfiles/connections.json")
+        self.sandbox.run("connection", "use", "personal")
+        self.assertFalse((self.home / "dotfiles/.gitignore").exists())
 
     def test_a_directory_that_has_only_the_ignore_file_takes_a_restore(self):
         self.sandbox.run("backup", "backup.tar", f"--endpoints={self.node().endpoint}")
@@ -157,9 +179,18 @@ class Peers(Home):
             nodes[1].call("PUT", path, {"content": text})
         nodes[0] = start(0)
         self.assertEqual(wait_for("the later edit"), ["the earlier edit"])
+        nodes[0].call("DELETE", path)
+        until("the deletion", lambda: not self.contents(f"--endpoints={nodes[1].endpoint}"))
+        stop(1)
+        nodes[0].store("keys", "Ann")
+        stop(0)
+        nodes[1] = start(1)
+        nodes[1].store("keys", "Bob")
+        nodes[0] = start(0)
+        self.assertIn("Ann", wait_for("Bob"))
 
 
-class FleetBackups(Home):
+class Fleet(Home):
     def setUp(self):
         super().setUp()
         self.shards = [self.node(f"--cluster-id=shard{n}", f"--raft-port={free_port()}") for n in (1, 2)]
@@ -171,6 +202,25 @@ class FleetBackups(Home):
         self.backups = self.home / "backups"
         self.backups.mkdir()
 
+    def test_an_erased_id_stays_erased_after_a_move(self):
+        export = self.sandbox.run("export")
+        (self.home / "export.json").write_text(export)
+        [id] = [row["id"] for row in json.loads(export)["memories"] if row["namespace"] == "us"]
+        self.sandbox.run("erase", id, "--yes")
+        for shard in "s2", "s1":
+            self.sandbox.run("fleet", "move", "us/**", f"--to={shard}", attempts=10)
+            self.sandbox.run("import", "export.json", attempts=3)
+            self.assertEqual(len(self.contents()), 1)
+
+    def test_a_fleet_that_has_erased_no_records_takes_old_ones(self):
+        record = {"op": "put", "space": ["de"], "key": "k", "value": 1}
+        other = self.node()
+        other.call("POST", "/api/v2/write", {"steps": [record]})
+        (self.home / "export.json").write_text(self.sandbox.run("export", f"--endpoints={other.endpoint}"))
+        self.sandbox.run("fleet", "place", "de/**", "--shard=s2", attempts=5)
+        self.sandbox.run("import", "export.json")
+        self.assertEqual(len(json.loads(self.sandbox.run("export"))["records"]), 1)
+
     def test_the_timer_saves_every_shard(self):
         upload = self.home / "upload"
         upload.write_text('#!/bin/sh\nmkdir -p "offsite/$2" && cp "$1" "offsite/$2"\n')
@@ -178,6 +228,7 @@ class FleetBackups(Home):
         for shard in *self.shards, self.shards[0]:
             said = self.sandbox.run("backup", "backups", "--keep=2", f"--upload={upload}", f"--endpoints={shard.endpoint}")
             self.assertIn("verified", said)
+        self.assertEqual(self.sandbox.run("backup", "verify", str(max(self.backups.iterdir()))).count("is valid"), 2)
         manifests = [json.loads((backup / "fleet.json").read_text()) for backup in self.backups.iterdir()]
         self.assertEqual([[shard["memories"] for shard in one["shards"]] for one in manifests], [[1, 1], [1, 1]])
         self.assertEqual(len(list(self.home.glob("offsite/*"))), 2)

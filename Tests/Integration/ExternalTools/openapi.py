@@ -233,7 +233,8 @@ def node(call):
     assert call("listErasures")["erasures"]
     erasable = call("listErasable", namespace="nobody")
     assert "have synced with this one" in erasable.pop("warning")
-    assert erasable == {"ids": [], "moved": [], "derived": [], "similar_namespaces": [], "similar_spaces": []}
+    assert erasable == {
+        "ids": [], "moved": [], "copies": [], "derived": [], "similar_namespaces": [], "similar_spaces": []}
     assert call("exportNamespace", namespace="nobody")["memories"] == []
     assert call("listSimilarPlaces", namespace="nobody") == {"namespaces": [], "spaces": [], "scopes": []}
     held = {"token": call("acquireLease", {"ttl_secs": 600}, name="job")["token"]}

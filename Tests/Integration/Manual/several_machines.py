@@ -40,6 +40,8 @@ class Machine:
     def set_up(self, earlier):
         self.sandbox.run("remember", earlier, "--connection=personal", "--namespace=shop")
         command = SERVE.replace("9078", str(self.peer_port))
+        # Root's tunnel ends at an SSH server of another user.
+        command += " --allow-keyless" * (os.getuid() == 0)
         self.server = Process(self.sandbox, "bash", "-c", f"exec {command} --port={self.port}")
         until("readiness", lambda: request(self.port, "GET", "/readyz")[0] == 200)
         self.shell(CONNECT.replace("9077", str(self.port)))

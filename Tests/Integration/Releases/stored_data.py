@@ -265,7 +265,8 @@ def export(sandbox: Sandbox, version: int) -> None:
     assert saved.get("format_version", 1) == version
     node = start(sandbox, sandbox.home / "new")
     sandbox.run("import", f"{unpacked('exports')}/format-{version}.json", f"--endpoints={node.endpoint}")
-    expect_exported(saved, node.call("GET", "/api/v1/export"))
+    # Only the restore of a backup takes subscriptions.
+    expect_exported(saved | {"subscriptions": []}, node.call("GET", "/api/v1/export"))
 
 
 def checks() -> dict[str, Callable[[Sandbox], None]]:

@@ -14,9 +14,10 @@ export class Credentials {
     const file = process.env.MNEME_API_KEY_FILE;
     let key = given ?? (process.env.MNEME_API_KEY?.trim() || undefined);
     const saved = given === undefined && key ? savedEndpoints(key) : undefined;
-    if (saved && !endpoints.every((endpoint) => saved.split(",").map(address).includes(address(endpoint)))) {
-      this.withheld = `the key in MNEME_API_KEY was saved for ${saved}, and was not sent; pass one as the option key`;
-      key = "";
+    if (saved && !endpoints.every((endpoint) => isAmong(endpoint, saved.split(",")))) {
+      const reason = `the key in MNEME_API_KEY was saved for ${saved}, and was not sent; pass one as the option key`;
+      if (!file) this.withheld = reason;
+      key = undefined;
     }
     this.#key = key?.trim() ?? "";
     if (/[^ -~]/.test(this.#key)) throw new TypeError("key must be one line of ASCII characters");
@@ -49,6 +50,12 @@ function savedEndpoints(key: string): string | undefined {
   const prefix = `${checksum >>> 0} `;
   const scope = process.env.MNEME_SAVED_FOR;
   return scope?.startsWith(prefix) ? scope.slice(prefix.length) : undefined;
+}
+
+/** A key that was saved for TLS is never sent without it. */
+function isAmong(endpoint: string, saved: string[]): boolean {
+  const usable = saved.filter((each) => endpoint.startsWith("https:") || !each.startsWith("https:"));
+  return usable.map(address).includes(address(endpoint));
 }
 
 /** Removes the differences of spelling. */

@@ -52,6 +52,14 @@ public final class FleetBackup: Sendable {
         return (directory, manifest)
     }
 
+    /// Returns the paths of the shards' files in a complete backup.
+    public static func files(in directory: String) throws -> [String] {
+        guard let manifest = FileManager.default.contents(atPath: "\(directory)/\(manifestName)"),
+            let shards = try JSONValue.parse(Array(manifest))["shards"]?.arrayValue, !shards.isEmpty
+        else { throw ToolError("\(directory) is no complete backup of a fleet: it has no valid \(manifestName)") }
+        return shards.map { "\(directory)/\($0["file"]?.stringValue ?? "")" }
+    }
+
     /// Removes an incomplete backup. Safe to call from any thread.
     public func abandon() {
         guard let directory = unfinished.withLock({ $0.take() }) else { return }

@@ -81,6 +81,12 @@ public struct ClientFile {
         return Set(client.hookEvents.filter { editor.hasHook(for: $0.name) }.map(\.action))
     }
 
+    /// Returns the connection that the installed hooks name for capture.
+    public func captureName() throws(ToolError) -> String? {
+        let editor = json(try file.text(of: file.read()), section: HookSet.section)
+        return client.hookEvents.lazy.compactMap { editor.captureName(for: $0.name) }.first
+    }
+
     /// Returns the events whose hooks in this file Codex skips, because its `settings` have no approval for them.
     public func unapprovedHooks(in settings: ClientFile) throws(ToolError) -> [String] {
         let editor = json(try file.text(of: file.read()), section: HookSet.section)

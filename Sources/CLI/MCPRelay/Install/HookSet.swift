@@ -17,16 +17,21 @@ public struct HookSet: Sendable {
     let actions: Set<HookAction>
     private let executable: String
     private let entryPath: String
+    private let captureName: String?
 
-    public init(_ actions: Set<HookAction>, executable: String, entryPath: String) {
+    /// - Parameter captureName: The connection that gets the conversations of an entry that follows the default.
+    public init(_ actions: Set<HookAction>, executable: String, entryPath: String, captureName: String? = nil) {
+        self.captureName = captureName
         self.actions = actions
         self.executable = executable
         self.entryPath = entryPath
     }
 
     func handler(for event: String, of client: AgentClient) -> String {
+        let captures = client.hookEvents.contains { $0.name == event && $0.action == .capture }
+        let store = captures ? captureName.map { " --capture-in \($0.shellWord)" } ?? "" : ""
         // Clients discard the prompt on exit code 2, which a release without this command would return.
-        let line = "\(executable.shellWord)\(Self.marker)\(client) --file \(entryPath.shellWord) || true"
+        let line = "\(executable.shellWord)\(Self.marker)\(client)\(store) --file \(entryPath.shellWord) || true"
         let seconds = client == .codex && event == "SessionEnd" ? Self.codexEndSeconds : Self.timeoutSeconds
         let timeout = seconds * (client == .gemini ? 1_000 : 1)
         return #"{"type": "command", "command": \#(ServerEntry.quoted(line)), "timeout": \#(timeout)}"#
@@ -35,6 +40,12 @@ public struct HookSet: Sendable {
 
 extension JSONConfigEditor {
     func hasHook(for event: String) -> Bool { ownHandler(for: event) != nil }
+
+    /// Returns the connection that Mneme's hook for an event names for capture.
+    func captureName(for event: String) -> String? {
+        let command = ownHandler(for: event).flatMap { value(at: ["command"], in: $0.handler) }.map(text)
+        return command?.firstMatch(of: #/mcp hook --client \S+ --capture-in (\S+)/#).map { String($0.1) }
+    }
 
     /// Makes Mneme's hooks those of the set, and leaves all others in their order.
     func setting(_ hooks: HookSet?, of client: AgentClient) throws(ToolError) -> [UInt8] {

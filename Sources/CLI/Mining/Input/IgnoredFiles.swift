@@ -3,7 +3,7 @@ import StoreAccess
 
 /// The files that Git ignores below a folder. They are often private, such as `CLAUDE.local.md`.
 ///
-/// **Git decides.** The one exception is a named folder in which it ignores every note, because the user has chosen those.
+/// **Git decides.** The one exception is a named folder in which it ignores every visible file. The user has chosen those.
 struct IgnoredFiles {
     /// Canonical paths. A link is listed under its own name, and a nested repository as a whole.
     private var locations = Set<String>()
@@ -16,7 +16,7 @@ struct IgnoredFiles {
         guard let repository = GitRepository(containing: folder) else { return }
         if isNamed, folder != repository.top {
             let kept = try repository.keptPaths(in: folder)
-            guard kept.contains(where: { Self.mayHoldNotes($0, below: folder) }) else { return }
+            guard kept.contains(where: { Self.isVisible($0, below: folder) }) else { return }
         }
         locations.formUnion(try repository.ignoredPaths(in: folder))
     }
@@ -31,10 +31,7 @@ struct IgnoredFiles {
         return ignored?.contains(target) == true
     }
 
-    private static func mayHoldNotes(_ path: String, below folder: String) -> Bool {
-        guard !path.dropFirst(folder.count).split(separator: "/").contains(where: ExportFile.isHidden) else {
-            return false
-        }
-        return Files.isDirectory(path) || (Files.exists(path) && ExportFile.isReadable(name: path))
+    private static func isVisible(_ path: String, below folder: String) -> Bool {
+        !path.dropFirst(folder.count).split(separator: "/").contains(where: ExportFile.isHidden)
     }
 }

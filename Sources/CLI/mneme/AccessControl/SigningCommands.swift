@@ -205,6 +205,7 @@ enum SigningKey {
     static func generate(at path: String) throws {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ToolError("cannot create \(path): \(String(cString: strerror(errno)))") }
+        GitExclusion.add(path: path)
         let key: [UInt8] = (0..<Ed25519.keyBytes).map { _ in UInt8.random(in: .min ... .max) }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
         let label = "PRIVATE KEY-----\n"

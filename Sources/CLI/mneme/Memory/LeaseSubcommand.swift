@@ -89,8 +89,12 @@ struct LeaseSubcommand: ParsableCommand {
 
         func run() async throws {
             let cluster = try await holder.connect()
-            let outer = try await enclosingLeases(of: cluster)
             let lease = try await acquire(cluster)
+            let outer: String?
+            do { outer = try await enclosingLeases(of: lease, in: cluster) } catch {
+                await release(lease, cluster)
+                ProcessLifecycle.end(Self.notHeldStatus, saying: "Error: \(error)")
+            }
             let job: ForegroundJob
             do throws(ToolError) {
                 job = try ForegroundJob(
@@ -133,16 +137,19 @@ struct LeaseSubcommand: ParsableCommand {
         }
 
         /// Returns the leases of enclosing runs, which guard the command too unless they belong to another cluster.
-        /// One cluster has many addresses, so the cluster that holds them decides.
-        private func enclosingLeases(of cluster: MemoryClient) async throws -> String? {
+        /// One cluster has many addresses, so the cluster that holds them decides. If neither key may ask, they count.
+        private func enclosingLeases(of lease: HeldLease, in cluster: MemoryClient) async throws -> String? {
             guard let outer = holder.client.store.lease else { return nil }
             let enclosing = try ClientArguments.withoutOptions()
             if enclosing.store.endpoints == holder.client.store.endpoints { return outer }
             let innermost = String(outer.split(separator: ", ").first ?? "")
-            if try await cluster.isHeld(innermost) { return outer }
-            if try await enclosing.memoryClient().isHeld(innermost) { return nil }
-            ProcessLifecycle.end(
-                Self.notHeldStatus, saying: "Error: the enclosing lease \(innermost) is no longer held")
+            let other = try await enclosing.memoryClient()
+            guard let isHeld = try await cluster.isHeld(innermost) else {
+                return try await other.isHeld(lease.condition) == false ? nil : outer
+            }
+            if isHeld { return outer }
+            if try await other.isHeld(innermost) == true { return nil }
+            throw ToolError("the enclosing lease \(innermost) is no longer held")
         }
 
         /// The variables that make `mneme` in the command write to the same cluster, as the same agent, under the leases.
@@ -222,15 +229,16 @@ struct LeaseSubcommand: ParsableCommand {
 }
 
 extension MemoryClient {
-    /// Whether the cluster has a lease `NAME/TOKEN`. A key that may not read it cannot write under it either.
-    fileprivate func isHeld(_ condition: String) async throws(ClientError) -> Bool {
+    /// Whether the cluster has a lease `NAME/TOKEN`, or nil if the key may not read it.
+    fileprivate func isHeld(_ condition: String) async throws(ClientError) -> Bool? {
         let name = QueryString.percentEncoded(
             String(condition[..<(condition.lastIndex(of: "/") ?? condition.endIndex)]))
         do {
             let token = try await document("GET", "/api/v2/leases/" + name)["token"]
             return token.map { condition.hasSuffix("/" + $0.text) } ?? false
         } catch {
-            guard error.status == 403 || error.status == 404 else { throw error }
+            if error.status == 403 { return nil }
+            guard error.status == 404 else { throw error }
             return false
         }
     }

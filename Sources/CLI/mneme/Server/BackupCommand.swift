@@ -132,7 +132,9 @@ struct BackupCommand: ParsableCommand {
         /// because an empty backup would hide that the server is down.
         private func endpoints() async throws -> [Endpoint] {
             let personal = PersonalCommand.node.directory
-            guard FileManager.default.fileExists(atPath: personal.path + "/data") else {
+            // Root's timer means the server, whoever runs it.
+            let meansServer = geteuid() == 0 && client.store.name == nil && Endpoint.default.belongsToAnotherPerson
+            guard !meansServer, FileManager.default.fileExists(atPath: personal.path + "/data") else {
                 return try client.store.nodes()
             }
             let found = try await client.memoryEndpoints()
@@ -158,7 +160,7 @@ struct BackupCommand: ParsableCommand {
                 say("verified it in a temporary node")
                 for path in removed { say("removed \(path)") }
             } else if let path = outcome.path {
-                say("check it with: mneme backup verify \(path.shellWord)")
+                say("check it with: " + ["mneme", "backup", "verify"].shellCommand(with: [path]))
             }
         }
     }
@@ -173,12 +175,17 @@ struct BackupCommand: ParsableCommand {
         /// The segment size is small, because nothing is appended to the temporary node's log.
         private static let segmentBytes = 8 << 20
 
-        @Argument(help: "The backup, or - for standard input.")
+        @Argument(help: "The backup, the directory of a fleet's backup, or - for standard input.")
         var path: String
-        @Flag(help: "Print one line of JSON.")
+        @Flag(help: "Print one line of JSON for each file.")
         var json = false
 
         func run() async throws {
+            guard FileManager.default.fileExists(atPath: path + "/.") else { return try await report(on: path) }
+            for file in try FleetBackup.files(in: path) { try await report(on: file) }
+        }
+
+        private func report(on path: String) async throws {
             let manifest: BackupManifest
             do { manifest = try await Self.verify(path) } catch {
                 if json { print(JSONObject([("error", .string("\(error)")), ("sound", false)]).text) }

@@ -25,6 +25,8 @@ extension MCPCommand {
         @Option(help: "The client that sends the event.") var client: AgentClient
         @Option(help: "Configuration file whose entry names the store. (default: the client's file for this user)")
         var file: String?
+        @Option(help: "Connection that gets the conversations, if the entry follows the default.")
+        var captureIn: String?
         @Option(help: "Seconds after which the hook gives up.") var timeout = Hook.defaultTimeout
 
         private static let defaultTimeout = 2.0
@@ -156,7 +158,7 @@ extension MCPCommand {
                 var entry = entry
                 var inherited = own.filter { !withheld.contains($0.key) }
                 if isCapture, entry.followsDefault {
-                    try chooseCaptureStore(of: &entry, in: file, &inherited, for: event)
+                    try chooseCaptureStore(of: &entry, &inherited, for: event)
                 }
                 let environment = inherited.merging(entry.environment) { $1 }
                 // An entry may also set proxies, certificate authorities and directories, which apply to a whole process.
@@ -174,10 +176,10 @@ extension MCPCommand {
 
         /// Makes an entry name the store for which capture was installed, whatever the default and the shell now say.
         private func chooseCaptureStore(
-            of entry: inout ServerEntry, in file: ClientFile, _ inherited: inout [String: String], for event: JSONValue
+            of entry: inout ServerEntry, _ inherited: inout [String: String], for event: JSONValue
         ) throws {
             let saved = try SavedConnections(inherited.merging(entry.environment) { $1 })
-            let name = saved.captureName(forEntryIn: file.path)
+            let name = captureIn ?? saved.captureName
             do { _ = try saved.connection(named: name) } catch {
                 let notice =
                     "A conversation was not captured, because the connection '\(name)' is gone. To capture in "

@@ -82,6 +82,7 @@ extension MCPCommand {
         @OptionGroup var models: ModelOffer
 
         private var environment: [String: String] { ProcessInfo.processInfo.environment }
+        private var choosesCaptureStore: Bool { capture == true || connection != nil || endpoints != nil }
 
         func validate() throws {
             guard connection == nil || endpoints == nil else {
@@ -117,11 +118,8 @@ extension MCPCommand {
             if let file = target.hooks, let change = try hookChange(in: file, entry, &notes) {
                 changes.append((file, change))
             }
-            var saved = try SavedConnections(environment)
-            let choosesCapture = entry.followsDefault && (capture == true || connection != nil)
-            let movesCapture = choosesCapture && saved.captureInDefault(forEntryIn: target.entries.path)
-            if movesCapture, try capture ?? target.hooks?.hookActions().contains(.capture) == true {
-                notes.append("From now on, conversations are captured in \(store).")
+            if choosesCaptureStore, capture != false, try target.hooks?.hookActions().contains(.capture) == true {
+                notes.append("Conversations are captured in \(store).")
             }
             if target.client == .claude, let settings = target.client.hooksPath(environment) {
                 notes.append(
@@ -140,7 +138,6 @@ extension MCPCommand {
             try target.apply(
                 changes, notes: notes, done: "Written. Restart \(target.client) to use it.", unchanged: "is up to date")
             if target.dryRun { return }
-            if movesCapture { try saved.save() }
             if capture == true { try DeliveryLog.begin() }
             let isPersonal = if case .personal = store { true } else { false }
             try await models.run(isForThisMachine: isPersonal, mayAsk: !target.yes)
@@ -226,7 +223,16 @@ extension MCPCommand {
             if target.client == .codex {
                 notes.append("codex skips new and changed hooks until you approve them: start it, and enter /hooks.")
             }
-            return .hooks(HookSet(actions, executable: entry.command, entryPath: target.entries.path))
+            let name = entry.followsDefault ? try captureName(in: file) : nil
+            return .hooks(
+                HookSet(actions, executable: entry.command, entryPath: target.entries.path, captureName: name))
+        }
+
+        /// **Captured conversations stay with the store for which capture was installed**, so the hook names it.
+        private func captureName(in file: ClientFile) throws -> String {
+            let saved = try SavedConnections(environment)
+            if choosesCaptureStore { return saved.defaultName ?? SavedConnections.personal }
+            return try file.captureName() ?? saved.captureName
         }
     }
 

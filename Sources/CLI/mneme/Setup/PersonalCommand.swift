@@ -147,8 +147,9 @@ extension ClientArguments {
         let node = PersonalCommand.node
         let deadline = ContinuousClock.now + .seconds(timeout)
         if !isChosen, try await node.report(until: deadline) == nil {
+            let found = Endpoint.default.belongsToAnotherPerson ? "another user's server is" : "no server"
             Console.error(
-                "note: no server at \(Endpoint.default); starting your personal node in \(node.directory.path)")
+                "note: \(found) at \(Endpoint.default); starting your personal node in \(node.directory.path)")
         }
         try await node.ensureRunning(until: deadline)
         return [node.directory.endpoint]

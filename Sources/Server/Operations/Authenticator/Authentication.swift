@@ -30,7 +30,8 @@ public struct AuthOptions: Sendable {
 
     static let keylessRefusal = """
         without an API key, this node serves only the user who runs it, and root. That user can create keys with \
-        'mneme keys create', or open the node to everybody with 'mneme serve --allow-keyless'
+        'mneme keys create', or open the node to everybody with 'mneme serve --allow-keyless'. For a store of your \
+        own, run 'mneme connection use personal'
         """
 }
 

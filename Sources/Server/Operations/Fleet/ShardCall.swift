@@ -41,7 +41,7 @@ public enum ShardCalls {
         NamespaceCountsCall.self, NamespaceNamesCall.self, StandardsCall.self, RecordsCall.self, SpacesCall.self,
         ArchiveCall.self, ArchiveCountsCall.self, EntitiesCall.self, CollectCall.self,
         EraseCopiesCall.self, ScrubbingCall.self, DerivedCall.self, TextHashesCall.self, LastNamespacesCall.self,
-        FormerOwnersCall.self,
+        FormerOwnersCall.self, RecordErasuresCall.self,
         ChangesCall.self, ChangeSummaryCall.self, EpochCall.self,
         RecallSurveyCall.self, RecallCall.self, TouchCall.self, SearchSurveyCall.self, SearchCall.self,
         NearestCall.self, RecordSurveyCall.self,

@@ -1,13 +1,15 @@
 import JSON
+import TextFormats
 
 /// What keeps a removed part of a conversation from being captured again, and an erased one from being mined.
 extension MemoryOperations {
-    /// Returns the last version of a memory, if it is such a part.
-    func minedPart(_ id: String, _ caller: Caller) async throws(OperationError) -> Memory? {
-        let last = try await read("mined part", caller.detached) { reader throws(StoreError) in
-            try reader.history(of: id, before: nil, limit: 1)?.versions.first?.memory
+    /// Returns the last version that was such a part in each namespace where a memory has been, newest first.
+    func minedParts(_ id: String, _ caller: Caller) async throws(OperationError) -> [Memory] {
+        let versions = try await read("mined part", caller.detached) { reader throws(StoreError) in
+            try reader.keptVersions(of: id)
         }.value
-        return last?.isMined == true ? last : nil
+        var namespaces = Set<String>()
+        return versions.filter { $0.isMined && namespaces.insert($0.namespace).inserted }
     }
 
     /// Returns the entries that the `CaptureLedger` of a namespace lacks for removed memories, by memory id.
@@ -57,6 +59,7 @@ extension Memory {
         else { return nil }
         // The id of a note is its path, which often has its title.
         let origin = hexadecimal(SHA256Digest.of(Array(id.utf8)).prefix(12))
-        return ["origin": .string(origin), "until": metadata[MetadataKey.minedUpdatedAt] ?? .string(updatedAt)]
+        let until = metadata[MetadataKey.minedUpdatedAt] ?? .string(updatedAt)
+        return ["origin": .string(origin), "outline": .string(content.sizeOutline), "until": until]
     }
 }

@@ -56,8 +56,8 @@ extension MemoryOperations {
         // The search scans the store. For a series, `erasableIDs` does that once.
         let seeksCopies = !hasMore && caller.routing.confinedShard == nil
         let copies = seeksCopies ? try await eraseIdenticalCopies(of: command.id, caller) : []
-        let part = try await minedPart(command.id, caller)
-        if let part { await recordErasure(ofPart: part, caller) }
+        let parts = try await minedParts(command.id, caller)
+        for part in parts { await recordErasure(ofPart: part, caller) }
         let silent = try await eraseCopies(of: command.id, caller)
         // The erasure removes the other ids under which peers have this memory.
         let peers = try await read("peers", caller.detached) { reader throws(StoreError) in
@@ -83,7 +83,7 @@ extension MemoryOperations {
         let warnings = [warning].compactMap(\.self) + peers
         progress.warning = warnings.isEmpty ? nil : warnings.joined(separator: "\n")
         progress.derived = try await read("parts", caller.detached) { reader throws(StoreError) -> [String] in
-            guard let part else { return derived }
+            guard let part = parts.first else { return derived }
             return try derived + reader.partIDs(titledAfter: part).filter { !derived.contains($0) }
         }.value
         return found.with(progress)

@@ -41,7 +41,10 @@ private struct RecordReview: Sendable {
     var others: [StoredRecord] = []
     var doubtful: [StoredRecord] = []
 
-    init(of records: [StoredRecord], by permit: Permit?, _ reader: StoreReader, at now: Int64) throws(StoreError) {
+    /// - Parameter mayLackErasures: False if no shard has ever erased a record, so that no move has hidden an erasure.
+    init(
+        of records: [StoredRecord], by permit: Permit?, mayLackErasures: Bool, _ reader: StoreReader, at now: Int64
+    ) throws(StoreError) {
         for space in records.filter({ $0.key.hasSameBytes(as: ProjectRecord.key) }).map(\.space) {
             guard let permit, !permit.may(.admin, in: space.namespace) else { continue }
             let time = Timestamp.text(nanoseconds: now)
@@ -53,13 +56,24 @@ private struct RecordReview: Sendable {
         let coverage = try AuditCoverage(reader)
         for (record, root) in zip(records, try reader.erasedRoots(of: records)) {
             // A record that loses its conflict still enters the log, so any differing one counts.
-            guard root != nil || coverage.mayLackErasure(of: record), try reader.lacks(record, at: now) else {
+            guard root != nil || (mayLackErasures && coverage.mayLackErasure(of: record)), try reader.lacks(record, at: now) else {
                 others.append(record)
                 continue
             }
             doubtful.append(record)
             if let root { erasedRoots.insert(root) } else { unverifiableNamespaces.insert(record.space.namespace) }
         }
+    }
+}
+
+/// Returns whether a shard may have erased any record.
+struct RecordErasuresCall: ShardCall {
+    static let name = "record-erasures"
+
+    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Bool {
+        try await operations.query("record erasures", caller) { (reader, _) throws(StoreError) in
+            try reader.mayHaveErasedRecords()
+        }.value
     }
 }
 
@@ -75,9 +89,17 @@ extension MemoryOperations {
         let now = now().nanoseconds
         _ = try await barrier(.linearizable, caller)
         // A key that may only write must be warned too.
-        let review = try await read("erased spaces", .fleet) { reader throws(StoreError) in
-            try RecordReview(of: records, by: caller.permit, reader, at: now)
-        }.value
+        func makeReview(mayLackErasures: Bool) async throws(OperationError) -> RecordReview {
+            try await read("erased spaces", .fleet) { reader throws(StoreError) in
+                try RecordReview(of: records, by: caller.permit, mayLackErasures: mayLackErasures, reader, at: now)
+            }.value
+        }
+        var review = try await makeReview(mayLackErasures: true)
+        if !takesAll, !review.unverifiableNamespaces.isEmpty, fleetView.isInFleet,
+            try await !gather(RecordErasuresCall(), within: .subtree(nil), .fleet).contains(where: \.reply)
+        {
+            review = try await makeReview(mayLackErasures: false)
+        }
         var report = takesAll ? RecordImportReport() : RecordImportReport(leavingOut: review)
         let kept = (takesAll ? records : review.others).filter {
             !$0.key.hasSameBytes(as: ProjectRecord.key) || !review.occupiedProjects.contains($0.space)

@@ -6,7 +6,7 @@ public struct EraseCommand: CommandDefinition {
     static let number: UInt8 = 84
     static let featureLevel = FeatureLevel.history
     /// The number of erasures that are remembered. The oldest is forgotten first.
-    static let erasuresMax: Int64 = 100_000
+    package static let erasuresMax: Int64 = 100_000
 
     public var id: String
     public init(id: String) { self.id = id }
@@ -22,12 +22,19 @@ extension Database {
     package func isErased(_ id: String) throws(StoreError) -> Bool {
         // The marker outlasts the list of erasures, but requests and early erasures have none.
         if try heldRemoval(of: id) == .erased { return true }
-        guard try row("SELECT 1 FROM erasures WHERE id = ?1", [.text(id)], { _ in true }) != nil else { return false }
-        let lastKind = try row("SELECT kind FROM changes WHERE id = ?1 ORDER BY number DESC LIMIT 1", [.text(id)]) {
-            $0.int64(0)
-        }
-        return lastKind == nil || lastKind == Int64(ChangeKind.erased.rawValue)
+        let last = try row(
+            "SELECT kind = ?2 OR detail IS ?3 FROM changes WHERE id = ?1 AND kind <> ?4 ORDER BY number DESC LIMIT 1",
+            [.text(id), .count(Int(ChangeKind.erased.rawValue)), .text(Change.wasErased),
+             .count(Int(ChangeKind.movedOut.rawValue))]
+        ) { $0.int64(0) == 1 }
+        if let last { return last }
+        return try row("SELECT 1 FROM erasures WHERE id = ?1", [.text(id)]) { _ in true } ?? false
     }
+}
+
+extension Change {
+    /// The `detail` of a moved deletion of an erased memory. The erasure itself stays on the source.
+    package static let wasErased = "was_erased"
 }
 
 extension ApplyContext {

@@ -159,6 +159,12 @@ struct PeerMerge {
         let merged = PushMerge.merged(incoming.withoutPastExpiry(at: command.at), into: live.memory)
         guard !merged.hasSameBytes(as: live.memory) else { return }
         if try database.claim(of: shown.id) == nil { try context.putClaim(live.memory) }
+        // The writer of a new id has not seen the memory that has its title here.
+        if context.meta.has(.concurrentEditIsArchived), !isKnown, command.storeID != nil,
+            !merged.content.hasSameBytes(as: live.memory.content)
+        {
+            try context.saveToArchive(live.memory, reason: ArchiveInfo.replacedReason, at: command.at)
+        }
         try write(merged, over: live)
     }
 

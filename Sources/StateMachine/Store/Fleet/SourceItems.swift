@@ -20,6 +20,12 @@ extension Database {
                 item.rows[index].values[ChangeColumns.detail] = .text(
                     wasStandard ? Change.wasStandard : Change.wasOrdinary)
             }
+            let deleted = Value.integer(Int64(ChangeKind.deleted.rawValue))
+            if let index = item.rows.lastIndex(where: { $0.values[ChangeColumns.kind] == deleted }),
+                try isErased(key.id)
+            {
+                item.rows[index].values[ChangeColumns.detail] = .text(Change.wasErased)
+            }
         } else if key.kind == .record {
             guard let found = try recordRow(of: key), found.isLive else { return item }
             var record = found.record

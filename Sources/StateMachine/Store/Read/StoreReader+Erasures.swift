@@ -23,6 +23,14 @@ extension StoreReader {
         ) { _ in true } ?? false
     }
 
+    /// Whether the list of erasures has one of records, or is full and may have lost one.
+    public func mayHaveErasedRecords() throws(StoreError) -> Bool {
+        let sql = "SELECT 1 FROM erasures WHERE id = ?1 UNION ALL SELECT 1 WHERE (SELECT count(*) FROM erasures) >= ?2"
+        return try database.row(sql, [.text(EraseRecordsCommand.erasureID), .integer(EraseCommand.erasuresMax)]) { _ in
+            true
+        } ?? false
+    }
+
     /// Whether the caller of the latest erasure has announced more.
     public func expectsMoreErasures() throws(StoreError) -> Bool {
         try scrubReport(of: ReportScrubCommand.erasureSeries).finished > 0

@@ -23,11 +23,14 @@ class Credentials:
         """A key that `mneme` took from a saved connection goes only to the endpoints of that connection."""
         key = os.environ.get("MNEME_API_KEY", "").strip()
         checksum, _, saved = os.environ.get("MNEME_SAVED_FOR", "").partition(" ")
-        if checksum == _checksum(key) and not set(map(_address, endpoints)) <= set(map(_address, saved.split(","))):
+        file = os.environ.get("MNEME_API_KEY_FILE")
+        if checksum == _checksum(key) and not all(_is_among(each, saved.split(",")) for each in endpoints):
+            if file:
+                return cls(file=file)
             credentials = cls()
             credentials.withheld = f"the key in MNEME_API_KEY was saved for {saved}, and was not sent; pass one as key="
             return credentials
-        return cls(key, None if key else os.environ.get("MNEME_API_KEY_FILE"))
+        return cls(key, None if key else file)
 
     def reload(self, refused: httpx.Headers) -> bool:
         """Reads the file again. Returns whether the key now differs from the one that was refused."""
@@ -44,6 +47,12 @@ def _checksum(key: str) -> str:
     for byte in os.fsencode(key):
         checksum = (checksum ^ byte) * 0x01000193 % 2**32
     return str(checksum)
+
+
+def _is_among(endpoint: str, saved: list[str]) -> bool:
+    """A key that was saved for TLS is never sent without it."""
+    usable = [each for each in saved if endpoint.startswith("https:") or not each.startswith("https:")]
+    return _address(endpoint) in map(_address, usable)
 
 
 def _address(endpoint: str) -> str:
