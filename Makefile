@@ -32,7 +32,7 @@ checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found
 # Python that imports packages of the virtual environment, and Python tests without type annotations.
 WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/% examples/%
 UNTYPED := Tests/Integration/Runners/% Tests/Integration/Manual/% Tests/Integration/Comparison/% \
-    Tests/Integration/CommandLine/members.py Tests/Integration/Defaults/%
+    Tests/Integration/CommandLine/members.py Tests/Integration/Defaults/% Tests/Integration/Facts/%
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme

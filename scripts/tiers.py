@@ -40,6 +40,11 @@ SCRIPTS = {
     "other-users": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Defaults/other_users.py'),
     "lasting-erasures": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Defaults/erasures.py'),
     "default-stores": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Defaults/stores.py'),
+    "facts": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Facts/cases.py'),
+    "facts-model": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Facts/model.py'),
+    "facts-interfaces": (
+        "push", "scripts/packages debian nodejs node-typescript && scripts/python-environment client && "
+        'MNEME="$MNEME_EXECUTABLE" .build/python-client/bin/python -B Tests/Integration/Facts/interfaces.py'),
     "mcp-session": ("push", 'python3 Tests/Integration/MCPSession/session.py "$MNEME_EXECUTABLE" plain'),
     "metrics": (
         "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),

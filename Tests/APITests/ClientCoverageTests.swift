@@ -22,12 +22,13 @@ struct ClientCoverageTests {
         "storeMemory": "store", "remember": "remember", "listMemories": "list", "updateMemory": "update",
         "deleteMemory": "delete", "correctMemory": "correct", "getHistory": "history", "revertMemory": "revert",
         "watch": "watch", "listLeases": "leases", "getMemory": "get", "recallByBody": "recall",
-        "archiveMemories": "forget", "acquireLease": "lease", "renewLease": "lease", "releaseLease": "lease",
+        "archiveMemories": "forget_all", "forgetMemory": "forget", "acquireLease": "lease", "renewLease": "lease",
+        "releaseLease": "lease",
         "writeRecords": "write", "readRecords": "read", "listSpaces": "spaces",
     ]
 
     private static let leftOutOfSwift: [String] = [
-        "recallByBody", "archiveMemories", "writeRecords", "readRecords", "listSpaces",
+        "recallByBody", "archiveMemories", "forgetMemory", "writeRecords", "readRecords", "listSpaces",
     ]
     private static let leftOutOfPython: [String] = [
         "recall", "searchMemories", "linkMemories", "eraseMemory", "getErasure", "listErasures", "getStatus",

@@ -126,9 +126,9 @@ struct PrefixRetryTests {
     @Test(arguments: [PrefixWrite.correctTool, .forgetTool])
     func `a used key does not make a tool accept a short prefix`(write: PrefixWrite) async throws {
         let fixture = try APIFixture()
-        let send = try await write.prepare(as: String(PrefixWrite.prefix.dropLast()), on: KeyedNode(fixture))
+        let send = try await write.prepare(as: String(PrefixWrite.prefix.prefix(5)), on: KeyedNode(fixture))
         await KeyedNode(fixture).with("Idempotency-Key", "once").store(in: "world", by: nil)
         let response = await send(fixture)
-        #expect(response.text.contains("give the whole id"), "\(response.text)")
+        #expect(response.text.contains("too short"), "\(response.text)")
     }
 }

@@ -65,7 +65,9 @@ import Testing
     private func undo(_ agent: String = "rita", _ query: String = "", by caller: String = "red") async -> [String] {
         let plan = await node.expect(200, "GET /api/v2/undo?since=2020-01-01&agent_id=\(agent)\(query)", by: caller)
         for step in plan["steps"]?.arrayValue ?? [] where step["action"] != "skip" {
-            let (id, body) = (step["id"]?.stringValue ?? "", step["version"].map { "{'version':\($0.text)}" })
+            let (id, body) = (
+                step["id"]?.stringValue ?? "", step["version"].map { "{'version':\($0.text),'alone':true}" }
+            )
             let deletion = "DELETE memories/\(id)" + (step["as_owner"] == true ? "?as_owner=true" : "")
             await node.with("if-match", "\"\(step["current_version"]?.text ?? "")\"").expect(
                 step["needs_approval"] == true ? 202 : 200,
@@ -110,7 +112,10 @@ import Testing
         let before = await state()
         for id in [correction, old] { await remove(id) }
         let upgraded = try LocalService(featureLevel: FeatureLevel.fleet)
-        for envelope in node.service.submitted { _ = try await upgraded.submit(envelope, timeoutMilliseconds: 1_000) }
+        for var envelope in node.service.submitted {
+            envelope.options?.intent = nil
+            _ = try await upgraded.submit(envelope, timeoutMilliseconds: 1_000)
+        }
         try upgraded.raise(to: FeatureLevel.max)
         node = try KeyedNode(ahead: upgraded)
         for id in [correction, old] { await revertToFirst(200, id) }

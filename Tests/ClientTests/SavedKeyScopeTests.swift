@@ -2,6 +2,7 @@ import Testing
 
 @testable import Client
 
+/// Tests where a saved key may go.
 @Suite struct SavedKeyScopeTests {
     private let scope = SavedKeyScope(key: "saved", endpoints: "127.0.0.1:1,https://b:2")
 
@@ -19,5 +20,11 @@ import Testing
         #expect(MemoryClient(endpoints: list, options: options).options.apiKey == expected)
         options.apiKey = "saved"
         #expect(MemoryClient(endpoints: list, options: options).options.apiKey == "saved")
+    }
+
+    @Test func `a key that was saved for TLS is not sent without it`() {
+        #expect(scope.allows("https://b:2"))
+        #expect(!scope.allows("http://b:2"))
+        #expect(!scope.allows("b:2"))
     }
 }

@@ -29,8 +29,12 @@ struct LibraryTests {
             #expect(try await client.list().memories.map(\.id) == [two.id])
 
             let fixed = try await client.correct(id: two.id, content: "Grace took over")
-            let recalled = try await client.recall("Ada").memories
-            #expect(recalled.map(\.id) == [fixed.id, two.id] && recalled.map(\.supersededBy) == [nil, fixed.id])
+            #expect(try await client.recall("Ada").memories.map(\.id) == [fixed.id])
+            var manner = RecallManner()
+            manner.includesSuperseded = true
+            let recalled = try await client.recall("Ada", manner: manner).memories
+            #expect(recalled.map(\.id) == [fixed.id, two.id])
+            #expect(recalled.map(\.supersededBy) == [nil, fixed.id])
         }
     }
 }

@@ -118,7 +118,7 @@ import Testing
         #expect(await call("forget", "'id':'\(new.prefix(4))'").hasPrefix("failed"))
         let answer = await call("forget", "'id':'\(new)'")
         #expect(answer.contains("mneme revert \(new)"))
-        #expect(answer.firstMatch(of: /(\w{8})\S* is current again/).map { String($0.1) } == old)
+        expectSame(await call("list", ""), "Nothing to list.")
         expectSame(await call("forget", "'id':'\(new)'"), "failed: memory not found")
         let history = await node.expect(200, "GET /api/v2/memories/\(new)/history", by: "root")
         let version = history["versions"]?.arrayValue?.first?["version"]?.text ?? ""

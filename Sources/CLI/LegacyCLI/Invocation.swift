@@ -5,7 +5,6 @@ import Foundation
 import JSON
 import MCPRelay
 import Posix
-import Projects
 import StoreAccess
 import TextFormats
 
@@ -38,7 +37,14 @@ struct Invocation: Sendable {
     }
 
     func checkedTier() throws(ToolError) -> String { try MemoryInput.validTier(text("tier")) }
-    var knownTier: String? { MemoryInput.knownTier(arguments["tier"]) }
+
+    /// Returns `--tier`. `ai-memory` ignores an unknown one with a warning, because v0.6.3 accepts it.
+    func knownTier() throws(ToolError) -> String? {
+        guard let tier = arguments["tier"] else { return nil }
+        guard host.isCalledAsAIMemory, !MemoryInput.tiers.contains(tier) else { return try checkedTier() }
+        Console.error("warning: unknown tier '\(tier)' is ignored (use short, mid, long)")
+        return nil
+    }
 
     /// The flag `--partial` as a query parameter.
     var partial: (String, String?) { ("partial", flag("partial") ? "true" : nil) }
@@ -48,6 +54,11 @@ struct Invocation: Sendable {
     }
 
     // MARK: The store
+
+    /// The shared commands that change memories, and follow the rules of `/api/v2` under the name `mneme`.
+    private static let editingCommands: [String?] = [
+        "update", "promote", "link", "resolve", "consolidate", "forget", "archive", "shell",
+    ]
 
     /// Whether the command addresses a cluster. `--db` overrides `MNEME_ENDPOINTS`, so that `--db scratch.db forget`
     /// never reaches the cluster by accident. The exception is `mcp`, where both together mean an import into the
@@ -76,6 +87,7 @@ struct Invocation: Sendable {
         var (endpoints, options) = try await host.connect(
             names.compactMap { name in arguments[name].map { "--\(name)=\($0)" } })
         options.agentID = agent
+        options.followsV2 = !host.isCalledAsAIMemory && Self.editingCommands.contains(arguments.route.path.first)
         return StoreClient(endpoints: endpoints, options: options)
     }
 
@@ -101,18 +113,6 @@ struct Invocation: Sendable {
         return store
     }
 
-    /// Returns the namespace that the command writes to. `ai-memory` knows no projects.
-    func ownNamespace(in store: StoreClient) async throws -> String {
-        if let given = arguments["namespace"] { return given }
-        guard !host.isCalledAsAIMemory, case let checkout = Checkout(),
-            await checkout.replacesDefaultNamespace(in: store.client)
-        else {
-            return CallerIdentity.defaultNamespace()
-        }
-        return try await ProjectResolver(.cluster(store.endpoints), options: store.options)
-            .project(of: checkout, to: .write).namespace
-    }
-
     // MARK: Short ids
 
     /// Expands an abbreviated memory id. `ai-memory` requires full ids where v0.6.3 does, so there it expands nothing.
@@ -127,7 +127,9 @@ struct Invocation: Sendable {
     ) async throws -> String {
         try await expanding(text("id")) {
             if try await isFullID(text("id")) { return text("id") }
-            return try await MemoryInput.expand(text("id"), among: rows().map { $0.string("id") })
+            let id = try await MemoryInput.expand(text("id"), among: rows().map { $0.string("id") })
+            if let problem = IDPrefix.problem(text("id"), matching: [id]) { throw ToolError(problem) }
+            return id
         }
     }
 

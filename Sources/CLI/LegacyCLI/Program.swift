@@ -58,14 +58,15 @@ public enum Program {
 
     private static let shared: [Subcommand] = [
         MemoryCommands.update, MemoryCommands.promote, MemoryCommands.link, MemoryCommands.resolve,
-        LifecycleCommands.consolidate, LifecycleCommands.autoConsolidate,
+        LifecycleCommands.consolidate,
         LifecycleCommands.collect, LifecycleCommands.archive, QueryCommands.stats, QueryCommands.namespaces,
         MineCommand.command, AgentCommands.agents, AgentCommands.pending,
         CuratorCommand.command, ShellCommand.command, BenchCommand.command,
     ]
     private static let legacyOnly: [Subcommand] = [
         MemoryCommands.store, MemoryCommands.get, MemoryCommands.delete, QueryCommands.recall, QueryCommands.search,
-        LifecycleCommands.forget, QueryCommands.list, TransferCommands.importing, TransferCommands.sync,
+        LifecycleCommands.forget, LifecycleCommands.autoConsolidate, QueryCommands.list, TransferCommands.importing,
+        TransferCommands.sync,
         TransferCommands.legacyExport, BackupCommands.backup,
         BackupCommands.restore, ServerCommands.mcp, ServerCommands.serve, ServerCommands.syncDaemon,
         Subcommand(

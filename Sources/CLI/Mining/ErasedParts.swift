@@ -18,7 +18,9 @@ struct ErasedParts {
     init(of namespace: String, in store: StoreClient) async throws {
         for (_, entry) in try await store.records(in: namespace, withPrefix: "erased/") {
             keys.formUnion(entry.texts("messages"))
-            if let outline = entry["outline"]?.stringValue { outlines[entry.string("origin"), default: []].insert(outline) }
+            if let outline = entry["outline"]?.stringValue {
+                outlines[entry.string("origin"), default: []].insert(outline)
+            }
             guard let until = entry.time("until") else { continue }
             times[entry.string("origin")] = max(until, times[entry.string("origin")] ?? until)
         }

@@ -94,20 +94,7 @@ package final class Miner {
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }
         let namespace = try await namespace(options.namespace ?? conversation.format.defaultNamespace)
         if options.onlyCleans { return try await clean(conversation, in: namespace) }
-        if let note = conversation.note {
-            notes = namespace
-            summary.notes += 1
-            if conversation.messages.isEmpty {
-                emptyNotes.formUnion([conversation.id, noteIDs.exclusiveID(of: note.location) ?? conversation.id])
-            }
-            if note.hasUnreadableTitle {
-                progress.note("warning: \(note.path) is titled '\(conversation.title)': its own `title` is not a text")
-            }
-            if note.unreadableDate != nil { unreadableDateCount += 1 }
-            if let date = note.unreadableDate, unreadableDateCount <= Self.shownDateWarningsMax {
-                progress.note("warning: \(note.path) gets the time of its file: write the date '\(date)' as YYYY-MM-DD")
-            }
-        }
+        if let note = conversation.note { count(note, of: conversation, in: namespace) }
         namespace.adoptFormerIDs(of: conversation)
         if namespace.erased.hasUnchanged(conversation) {
             namespace.seen[MinedNamespace.key(conversation.format.source, conversation.id)] = ("", nil)
@@ -155,6 +142,22 @@ package final class Miner {
         }
     }
 
+    /// Counts a note, and warns of what could not be read in it.
+    private func count(_ note: Note, of conversation: Conversation, in namespace: MinedNamespace) {
+        notes = namespace
+        summary.notes += 1
+        if conversation.messages.isEmpty {
+            emptyNotes.formUnion([conversation.id, noteIDs.exclusiveID(of: note.location) ?? conversation.id])
+        }
+        if note.hasUnreadableTitle {
+            progress.note("warning: \(note.path) is titled '\(conversation.title)': its own `title` is not a text")
+        }
+        if note.unreadableDate != nil { unreadableDateCount += 1 }
+        if let date = note.unreadableDate, unreadableDateCount <= Self.shownDateWarningsMax {
+            progress.note("warning: \(note.path) gets the time of its file: write the date '\(date)' as YYYY-MM-DD")
+        }
+    }
+
     /// Returns the ids of a note's parts whose text came from another checkout, and is not in this one.
     private func foreignTexts(
         among stored: [MinedNamespace.Stored], replacedBy parts: [Conversation.Part], of note: Note
@@ -189,7 +192,8 @@ package final class Miner {
                     break
                 }
             } else if isIDReliable || !namespace.holdsAnother(than: conversation.title, opening, at: key)
-                || !namespace.holdsAnother(than: original.title, MinedNamespace.opening(of: original.messages[0].pieces[0]), at: key)
+                || !namespace.holdsAnother(
+                    than: original.title, MinedNamespace.opening(of: original.messages[0].pieces[0]), at: key)
             {
                 break
             }

@@ -75,7 +75,8 @@ package struct Source: Sendable {
         if let known = sources.first(where: { $0.identity == head.identity }) {
             guard wanted != nil, wanted != known.name else { return }
             throw .permanent(
-                "this cluster is in the index as '\(known.name)'; use that name, or run: mneme-index remove \(known.name.shellWord)"
+                "this cluster is in the index as '\(known.name)'; use that name, or run: "
+                    + "mneme-index remove \(known.name.shellWord)"
             )
         }
         let base = RestoredName.base(of: head.clusterName)

@@ -41,7 +41,7 @@ struct Mneme: AsyncParsableCommand {
                 subcommands: [
                     Shared.Forget.self, Shared.Archive.self, EraseSubcommand.self, Shared.Resolve.self,
                     Shared.Consolidate.self,
-                    Shared.AutoConsolidate.self, Shared.Curator.self, Shared.GC.self,
+                    Shared.Curator.self, Shared.GC.self,
                 ]),
             CommandGroup(
                 name: "Setup",

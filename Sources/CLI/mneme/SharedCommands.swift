@@ -75,7 +75,6 @@ enum Shared {
     struct Resolve: SharedCommand { static let path = ["resolve"] }
     struct Forget: SharedCommand { static let path = ["forget"] }
     struct Consolidate: SharedCommand { static let path = ["consolidate"] }
-    struct AutoConsolidate: SharedCommand { static let path = ["auto-consolidate"] }
     struct GC: SharedCommand { static let path = ["gc"] }
     struct Stats: SharedCommand { static let path = ["stats"] }
     struct Namespaces: SharedCommand { static let path = ["namespaces"] }

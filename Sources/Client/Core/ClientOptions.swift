@@ -52,6 +52,8 @@ public struct ClientOptions: Hashable, Sendable {
     public var ifLease = getenv(ClientOptions.leaseVariable).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
     /// The only shard of a fleet that serves the requests, sent as `X-Mneme-Shard`.
     package var shard: String?
+    /// Whether every request asks for the rules of `/api/v2`. The typed writes always do.
+    package var followsV2 = false
     /// How much longer than other requests an erasure may take to search for derived memories.
     package var erasureScanMilliseconds: Int64 = 0
     /// The time after which the program gives up by itself. Calls divide it among the endpoints, if it is less than

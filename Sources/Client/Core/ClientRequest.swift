@@ -115,3 +115,8 @@ public enum IdempotencyKey {
         return text
     }
 }
+
+extension ClientRequest.Header {
+    /// Gives a request to `/api/v1` the rules of `/api/v2`, and not those of ai-memory v0.6.3.
+    package static let v2Rules = Self("X-Mneme-Rules", "v2")
+}

@@ -96,7 +96,7 @@ extension MemoryClient {
         try await send(
             ClientRequest(
                 method: "PUT", target: "/api/v1/memories/" + QueryString.percentEncoded(id),
-                headers: entityTag.map { [ClientRequest.Header("If-Match", $0)] } ?? [],
+                headers: [.v2Rules] + (entityTag.map { [ClientRequest.Header("If-Match", $0)] } ?? []),
                 body: JSONValue.object(request.body).encoded(),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
     }

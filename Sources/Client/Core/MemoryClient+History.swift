@@ -71,7 +71,14 @@ extension MemoryClient {
     public func revert(
         id: String, to version: Int, expectedVersion: Int? = nil, idempotencyKey: String? = nil
     ) async throws(ClientError) -> RevertResult {
-        let body: JSONValue = ["version": .integer(Int64(version))]
+        try await revert(id: id, to: version, expectedVersion: expectedVersion, isAlone: false, key: idempotencyKey)
+    }
+
+    /// - Parameter isAlone: Whether the texts that were forgotten with the memory stay in the archive.
+    package func revert(
+        id: String, to version: Int, expectedVersion: Int?, isAlone: Bool, key idempotencyKey: String? = nil
+    ) async throws(ClientError) -> RevertResult {
+        let body = JSONValue.object(JSONObject([("version", .count(version))])).adding("alone", isAlone ? true : nil)
         let answer = try await send(
             ClientRequest(
                 method: "POST", target: Self.path(id, "revert"),

@@ -83,6 +83,8 @@ public struct RecallManner: Hashable, Sendable {
     public var minScore: Double?
     /// Whether a short remembered fact comes with the later ones that may have replaced it.
     public var addsLaterFacts = false
+    /// Whether corrected memories are returned too, after their corrections.
+    public var includesSuperseded = false
     public init(
         ranking: String? = nil, explains: Bool = false, touches: Bool = true, reachesSubtree: Bool = false,
         reranks: Bool? = nil, quotes: Bool = false
@@ -102,6 +104,7 @@ public struct RecallManner: Hashable, Sendable {
         query.add("utc_offset_minutes", utcOffsetMinutes)
         query.add("min_score", minScore?.description)
         if addsLaterFacts { query.add("later_facts", "true") }
+        if !includesSuperseded { query.add("superseded", "false") }
         if quotes { query.add("snippet", "true") }
         if let reranks { query.add("rerank", reranks ? "true" : "false") }
     }
@@ -128,13 +131,14 @@ public struct MemoryPage: Hashable, Sendable {
 }
 
 extension MemoryClient {
-    /// Stores a memory. If one with the same title and namespace exists, it is updated instead.
+    /// Stores a memory. If one has the same title and namespace, it gets the given fields and keeps the others.
     /// - Parameter first: The index of the endpoint to try first.
     public func store(_ request: StoreRequest, first: Int? = nil) async throws(ClientError) -> StoreResult {
         let key = request.idempotencyKey ?? IdempotencyKey.random()
         let result = try await send(
             ClientRequest(
-                method: "POST", target: "/api/v1/memories", body: JSONValue.object(request.body).encoded(),
+                method: "POST", target: "/api/v1/memories", headers: [.v2Rules],
+                body: JSONValue.object(request.body).encoded(),
                 idempotencyKey: key),
             first: first)
         let document = try object(result)
@@ -236,7 +240,7 @@ extension MemoryClient {
         let result = try await send(
             ClientRequest(
                 method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id) + query,
-                headers: headers,
+                headers: headers + [.v2Rules],
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
         if result.response.status == 404 { return (.notFound, nil) }
         let document = try object(result)

@@ -165,6 +165,7 @@ public actor MemoryClient {
         if let agentID = options.agentID { request.headers.append(ClientRequest.Header("X-Agent-Id", agentID)) }
         if let apiKey = try options.currentKey() { request.headers.append(ClientRequest.Header("X-API-Key", apiKey)) }
         if let shard = options.shard { request.headers.append(ClientRequest.Header("X-Mneme-Shard", shard)) }
+        if options.followsV2, !request.headers.contains(.v2Rules) { request.headers.append(.v2Rules) }
         if let trace = TraceHeaders.current ?? options.trace { request.headers += trace.headers }
         request.addLeaseCondition(leaseCondition)
         return try request.prepared(for: endpoint)

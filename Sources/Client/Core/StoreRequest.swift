@@ -1,13 +1,13 @@
 import JSON
 
-/// A memory to store. Optional fields that are nil get the node's defaults.
+/// A memory to store. Fields that are nil stay as they are, and a new memory gets the node's defaults.
 ///
 /// The client does not validate the fields. The node does, and its error names the field and its limit.
 public struct StoreRequest: Hashable, Sendable {
     /// The title, which identifies the memory within its namespace.
     public var title: String
     public var content: String
-    /// `short`, `mid` or `long`. The tier determines the default TTL.
+    /// `short`, `mid` or `long`. The tier determines the default TTL. A new memory without one never expires.
     public var tier: String?
     public var namespace: String?
     public var tags: [String]?

@@ -3,7 +3,6 @@ import MnemeHTTPClient
 import NIOCore
 import NIOPosix
 import Raft
-import SocketOwner
 import TLS
 import TextFormats
 
@@ -191,11 +190,6 @@ final class PeerLink {
         return channel
     }
 
-    private static func reachesOwnUser(_ channel: any Channel) -> Bool {
-        guard let address = channel.remoteAddress, address.isLoopback else { return false }
-        return SocketOwner(ofListenerAt: address)?.isOwnUserOrRoot == true
-    }
-
     private func greet(_ channel: any Channel) {
         let mine = generation
         let limit = TimeAmount.milliseconds(Int64(core.options.handshakeTimeoutMilliseconds))
@@ -207,7 +201,7 @@ final class PeerLink {
         }
         phase = .greeting(channel, timeout: timeout)
         channel.closeFuture.assumeIsolated().whenComplete { _ in self.closed(generation: mine) }
-        if core.options.requiresOwnPeers, !Self.reachesOwnUser(channel) {
+        if core.options.requiresOwnPeers, !channel.reachesOwnUser {
             problem = TransportCore.otherUserProblem
             return channel.close(promise: nil)
         }

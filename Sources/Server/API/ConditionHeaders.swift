@@ -155,3 +155,15 @@ enum WaitHeader {
         return milliseconds
     }
 }
+
+/// The `X-Mneme-Rules` header, with which a request to `/api/v1` gets the rules of `/api/v2` and not those of v0.6.3.
+enum RulesHeader {
+    /// - Throws: A 400 failure for any value but `v2`.
+    static func asksForV2(_ request: APIRequest) throws(APIFailure) -> Bool {
+        guard let value = try request.headers.single("X-Mneme-Rules") else { return false }
+        guard value == "v2" else {
+            throw .badRequest("X-Mneme-Rules must be v2 (got '\(Validation.shortened(value))')")
+        }
+        return true
+    }
+}

@@ -249,6 +249,9 @@ public struct MemoryAPI: Sendable {
         }
         caller.waitMillisecondsMax = try WaitHeader.read(request) ?? .max
         caller.leases = try LeaseHeader.read(request, for: route)
+        if try RulesHeader.asksForV2(request) || (!route.isRead && route.pattern.hasPrefix("/api/v2/")) {
+            caller.followsV2 = true
+        }
         return caller
     }
 }

@@ -138,9 +138,8 @@ package struct ImportedLine {
         if row["title"] == nil {
             let title = DerivedTitle(of: row["content"]?.stringValue ?? "")
             let tags = row["tags"]?.arrayValue?.compactMap(\.stringValue) ?? []
-            var details = FactDetails.hashed(metadata: metadata, tags: tags) ?? []
-            for given in [date, metadata[MetadataKey.author]] { details += given?.encoded() ?? [] }
-            row["title"] = .string(title.text + (details.isEmpty ? "" : FactDetails.titleSuffix(details)))
+            let others = [date, metadata[MetadataKey.author]].compactMap(\.self)
+            row["title"] = .string(title.text + FactDetails.titleSuffix(metadata: metadata, tags: tags, and: others))
             metadata[MetadataKey.derivedTitle] = .string(title.hash)
         }
         metadata[MetadataKey.author] = metadata[MetadataKey.author] ?? .string(author)

@@ -29,6 +29,7 @@ extension RecallQuery {
         filter = try fields.filter()
         wantsPassages = try fields.bool("snippet") ?? false
         wantsLaterFacts = try fields.bool("later_facts")
+        if try fields.bool("superseded") == false { omitsSuperseded = true }
         utcOffsetMinutes = try fields.integer("utc_offset_minutes") ?? 0
         mayUseSharedIndex = try fields.bool("all_shards") != true
         if isInFleet { writtenShards = try Self.shards(after: fields.text("after")) }

@@ -163,6 +163,14 @@ public struct RecordFields {
             keyBefore: bound("key_before"))
     }
 
+    /// The same for a removal, in which an empty prefix is a mistake.
+    public func removedSelection() throws(APIFailure) -> RecordSelection {
+        if try text("key_prefix") == "" {
+            throw failure("key_prefix", "must not be empty; omit it to remove every key")
+        }
+        return try selection()
+    }
+
     /// Returns where results start, from `cursor` or `offset`.
     public func cursor() throws(APIFailure) -> RecordCursor {
         let offset = try count("offset") ?? 0

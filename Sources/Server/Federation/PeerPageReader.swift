@@ -97,6 +97,7 @@ struct PeerPageReader {
         var page = Page(latest: last, storeID: body["store_id"]?.stringValue)
         // Ignore malformed data from the peer, so that it does not block the valid rows.
         page.revivals = (try? BodyFields(body).presenceTimes("revival_times")) ?? []
+        // Without these times, an edit is only replaced.
         page.versions = (try? BodyFields(body).earlierVersions()) ?? []
         for element in elements {
             // Skip a malformed row for the same reason.

@@ -109,6 +109,8 @@ public final class MCPHandler: Sendable {
         case "tools/call":
             let tool = try capabilities.tool(of: request)
             let arguments = try tool.arguments(of: request)
+            var caller = caller
+            if tool.isPlain { caller.followsV2 = true }
             let call = ToolCall(
                 arguments: arguments, caller: caller, operations: operations, featureTier: capabilities.tier,
                 project: capabilities.project, personal: capabilities.personal,

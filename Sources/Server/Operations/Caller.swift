@@ -40,6 +40,8 @@ public struct Caller: Sendable {
     /// Set for a request whose interface can show warnings.
     public var warnings: RequestWarnings?
     public var routing = RequestRouting()
+    /// Whether the request gets the rules of `/api/v2` where those of v0.6.3 differ. See `WriteIntent`.
+    public var followsV2 = false
 
     public init(permissions: Access, name: String? = nil, client: (any WaitingClient)? = nil) {
         self.permissions = permissions
@@ -88,6 +90,11 @@ public struct Caller: Sendable {
     /// v0.6.3 key have no grants, and always pass.
     func authorize(_ role: Access, in namespace: String) throws(OperationError) {
         if let reason = permit?.denialReason(for: role, in: namespace) { throw OperationError(.denied(by: reason)) }
+    }
+
+    /// Throws if an id is too short an abbreviation of the ids that it matches.
+    func checkPrefix(_ id: String, matching ids: [String]) throws(OperationError) {
+        if followsV2, let problem = IDPrefix.problem(id, matching: ids) { throw .invalid(problem) }
     }
 
     /// Throws if the request claims an agent id other than that of its key.

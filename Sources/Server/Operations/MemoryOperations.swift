@@ -202,7 +202,7 @@ public final class MemoryOperations: Sendable {
             command: command, vectors: vectors, caller: caller.effectiveAgentID)
         // A write under an ended lease is still proposed, so that a retry gets its first outcome.
         envelope.leases = ended.map { [$0] } ?? leases
-        envelope.options = try envelopeOptions(commandOptions, caller)
+        envelope.options = try envelopeOptions(commandOptions, of: command, caller)
         if authenticator.needsCredential(command, caller) {
             envelope.credential = authenticator.verifiedCredential(of: caller)
         }
@@ -250,11 +250,19 @@ public final class MemoryOperations: Sendable {
 
     /// Returns the options that a command carries, or nil if it needs none.
     private func envelopeOptions(
-        _ requested: CommandOptions, _ caller: Caller
+        _ requested: CommandOptions, of command: Command, _ caller: Caller
     ) throws(OperationError) -> CommandOptions? {
         try check(caller.asAgent.flatMap(Validation.namespace), of: "as_agent")
         var commandOptions = requested
         commandOptions.viewingNamespace = caller.asAgent
+        if caller.followsV2, command.hasV2Rules {
+            commandOptions.intent = commandOptions.intent ?? WriteIntent()
+            commandOptions.intent?.flags.insert(.followsV2)
+        }
+        // During an upgrade, a write has its earlier meaning. A dated one is refused, since it would get the wrong date.
+        if service.featureLevel() < FeatureLevel.trustedTime, commandOptions.intent?.statedAt == nil {
+            commandOptions.intent = nil
+        }
         // The presence of options, even empty ones, tells the state machine to scope the idempotency key to its agent.
         return commandOptions != CommandOptions() || caller.idempotency != nil ? commandOptions : nil
     }
@@ -271,6 +279,15 @@ public final class MemoryOperations: Sendable {
 
     func failure(_ error: ServiceError, during operation: String) -> OperationError {
         OperationError(error, during: operation, logger: options.logger)
+    }
+}
+
+extension Command {
+    fileprivate var hasV2Rules: Bool {
+        switch self {
+        case .governed, .remember, .correct, .archive, .forget, .restore, .revert, .consolidate, .link, .unlink: true
+        default: false
+        }
     }
 }
 

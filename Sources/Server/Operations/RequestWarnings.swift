@@ -11,8 +11,6 @@ public final class RequestWarnings: Sendable {
 
     public func add(_ text: String) { texts.withLock { if !$0.contains(text) { $0.append(text) } } }
 
-    func add(of filter: ValueFilter?) { if let warning = filter?.warning { add(warning) } }
-
     /// Adds the warnings to the member `warning` of an object, or as lines to a text.
     public func added(to result: JSONValue) -> JSONValue {
         let all = texts.withLock { $0 }

@@ -210,6 +210,7 @@ package final class ApplyContext {
         // Authenticate before looking up stored outcomes, which a revoked key must not read.
         guard authenticate(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
         if envelope.options != nil { try require(level: FeatureLevel.policyEnforcement) }
+        if entry.options.intent != nil { try require(level: FeatureLevel.trustedTime) }
         if entry.options.needsHistoryFixes || envelope.leases.count > 1 {
             try require(level: FeatureLevel.historyFixes)
         }

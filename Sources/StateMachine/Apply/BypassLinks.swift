@@ -3,7 +3,7 @@
 /// An archived memory needs no bypass, because `SuccessorChains` follows its archived links.
 extension ApplyContext {
     /// The `observed_by` of a link that replaces the two links of a removed memory.
-    private static let bypassMark = "mneme:bypass"
+    static let bypassMark = "mneme:bypass"
 
     /// Links a memory's successor to the memories that it supersedes. Call it before its links are deleted.
     func addBypassLinks(around id: String, in namespace: String?) throws(StoreError) {

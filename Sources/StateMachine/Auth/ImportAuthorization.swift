@@ -78,7 +78,10 @@ extension ApplyContext {
                 "\(sent.count - list.count) of \(name): the key has no right to them, or their memory is missing")
         }
         func need(_ link: ImportedLink) -> (role: Access, id: String)? {
-            (link.observedBy.flatMap(denialReason(forActingAs:)) == nil ? .write : .admin, link.key.sourceID)
+            let isOfStore =
+                meta.has(.importTakesStoreLinks) && [Self.writeMark, Self.bypassMark].contains(link.observedBy)
+            let isOwn = isOfStore || link.observedBy.flatMap(denialReason(forActingAs:)) == nil
+            return (isOwn ? .write : .admin, link.key.sourceID)
         }
         try keep(&rows.links, "links", need)
         try keep(&rows.aliases, "aliases") { (.write, $0.entityID) }

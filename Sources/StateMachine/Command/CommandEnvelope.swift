@@ -31,6 +31,7 @@ public struct CommandEnvelope: Hashable, Sendable {
 
     /// The feature level that the cluster must reach before this envelope may be proposed.
     public var featureLevel: UInt16 {
+        if options?.intent != nil { return max(command.featureLevel, FeatureLevel.trustedTime) }
         if options?.needsHistoryFixes == true || leases.count > 1 {
             return max(command.featureLevel, FeatureLevel.historyFixes)
         }

@@ -28,6 +28,7 @@ public struct CommandOptions: CommandBody {
     var revertedVersion: UInt64?
     /// The variant of a governed action. It cannot be combined with `isDryRun`, `step` or `titleCondition`.
     public var variant: ActionVariant?
+    public var intent: WriteIntent?
 
     public init() {}
 
@@ -48,7 +49,11 @@ public struct CommandOptions: CommandBody {
         writer.optionalText(tierDefaultExpiry)
         writer.byte(replacesRank ? 1 : 0)
         // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise, 3 for conditional, 4 for a
-        // variant, 5 for a revert.
+        // variant, 5 for a revert. An intent precedes it, after a 6.
+        if let intent {
+            writer.byte(6)
+            intent.write(to: &writer)
+        }
         if let variant {
             writer.byte(4)
             variant.write(to: &writer)
@@ -71,7 +76,12 @@ public struct CommandOptions: CommandBody {
         explicitExpiryIDs = try reader.ids("explicit expiries")
         tierDefaultExpiry = try reader.optionalText("default expiry of the tier")
         replacesRank = try reader.bool("replaces rank")
-        switch try reader.byte("mode") {
+        var mode = try reader.byte("mode")
+        if mode == 6 {
+            intent = try WriteIntent(from: &reader)
+            mode = try reader.byte("mode")
+        }
+        switch mode {
         case 0: break
         case 1: isDryRun = true
         case 2: step = try RemovalStep(from: &reader)

@@ -44,6 +44,13 @@ extension ApplyContext {
         _ = try reopen(key, at: memory.updatedAt)
         link.validFrom = try validity(of: key)?.validFrom
         try update(.links, link.values)
+        try recordNewDate(of: key)
+    }
+
+    /// The date of a link decides which text is current, so followers of the feed must hear of a new one.
+    private func recordNewDate(of key: LinkKey) throws(StoreError) {
+        guard meta.has(.linkDatesAreRecorded) else { return }
+        try recordCascade(.linked, id: key.sourceID, other: key.targetID, detail: key.relation)
     }
 
     /// Whether a write of its source made a link.
@@ -69,6 +76,7 @@ extension ApplyContext {
                     link.createdAt = max(first, try dateOfRevertedText(of: id))
                     if link.createdAt == first { link.observedBy = nil }
                     try update(table, link.values)
+                    if table.number == Table.links.number { try recordNewDate(of: link.key) }
                 } else if try !leadsToLaterCorrection(link.key, at: at), try !unlink(link.key) {
                     try remove(table, key: link.key.values)
                 }

@@ -19,38 +19,67 @@ public struct FactDetails: Equatable, Sendable {
     public init(_ memory: Memory) { self.init(metadata: memory.metadataObject, tags: memory.tags) }
 
     /// Whether a member has different values in the two, so that they may be about different users.
-    public func contradicts(_ other: Self) -> Bool {
-        metadata.members.contains { other.metadata[$0.key] ?? $0.value != $0.value }
+    /// - Parameter countsOccasions: Whether a ticket and the like count, as they do below feature level 18.
+    public func contradicts(_ other: Self, countsOccasions: Bool = false) -> Bool {
+        metadata.members.contains { member in
+            other.metadata[member.key] ?? member.value != member.value
+                && (countsOccasions || !MetadataKey.namesOccasion(member.key))
+        }
+    }
+
+    /// Whether the two differ at most in the occasion on which a text was said. A user on one side only keeps them apart.
+    package func areOfOneFact(with other: Self) -> Bool {
+        let unshared = (metadata.members + other.metadata.members).map(\.key).filter {
+            metadata[$0] == nil || other.metadata[$0] == nil
+        }
+        return tags == other.tags && scope == other.scope && !contradicts(other)
+            && unshared.allSatisfy { MetadataKey.namesOccasion($0) || $0 == MetadataKey.role }
     }
 
     /// The details as feature level 13 compares them, or nil if there are none. Stored titles have their hash.
-    package static func hashed(metadata: JSONObject, tags: [String]) -> [UInt8]? {
+    fileprivate static func hashed(metadata: JSONObject, tags: [String]) -> [UInt8]? {
         let own = metadata.members.filter { MetadataKey.isHashedInTitle($0.key) }
         if own.isEmpty, tags.isEmpty { return nil }
         let sortedTags = tags.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
         return Array((JSONObject(own.map { ($0.key, $0.value) }).text + TagsText.encode(sortedTags)).utf8)
     }
 
-    package static func titleSuffix(_ hashed: [UInt8]) -> String {
+    /// Returns what follows a derived title, so that each fact with that text has a title of its own.
+    /// - Parameter others: What else tells the facts apart, such as a date.
+    package static func titleSuffix(metadata: JSONObject, tags: [String], and others: [JSONValue]) -> String {
+        let details = (hashed(metadata: metadata, tags: tags) ?? []) + others.flatMap { $0.encoded() }
+        return details.isEmpty ? "" : titleSuffix(details)
+    }
+
+    fileprivate static func titleSuffix(_ hashed: [UInt8]) -> String {
         " #" + hexadecimal(SHA256Digest.of(hashed).prefix(6))
     }
 }
 
 extension Memory {
     fileprivate var hashedDetails: [UInt8]? { FactDetails.hashed(metadata: metadataObject, tags: tags) }
+    /// What follows the derived title of this memory's text.
+    var detailsSuffix: String { FactDetails.titleSuffix(metadata: metadataObject, tags: tags, and: []) }
 }
 
 extension RememberCommand {
     /// The digest that the text has if it is new, and its title needs no number.
-    package var expectedText: TextDigest {
-        let suffix = store.memory(version: 0).hashedDetails.map(FactDetails.titleSuffix) ?? ""
-        return TextDigest(title: store.title + suffix, content: store.content)
+    package func expectedText(statedAt date: String?) -> TextDigest {
+        TextDigest(title: store.title + store.titleSuffix(statedAt: date), content: store.content)
+    }
+}
+
+extension StoreCommand {
+    /// Returns what follows the derived title of a remembered text.
+    func titleSuffix(statedAt date: String?) -> String {
+        let sent = memory(version: 0)
+        return FactDetails.titleSuffix(metadata: sent.metadataObject, tags: tags, and: date.map { [.string($0)] } ?? [])
     }
 }
 
 extension ApplyContext {
     /// The numbers that are appended to a title that is in use. The id is appended if those titles are in use too.
-    private static let titleNumbers = 2...9
+    static let titleNumbers = 2...9
     /// How long after `remember` a correction to that text counts as its second step.
     private static let followUpSeconds: Int64 = 600
     private static let followUpCandidatesMax = 64
@@ -94,7 +123,7 @@ extension ApplyContext {
         for id in ids {
             guard let memory = try visibleMemory(id: id)?.memory, memory.hasSoleWriter(callerName),
                 isPermanent ? memory.expiresAt == nil : memory.expiresAfter(correction.at),
-                !FactDetails(memory).contradicts(details),
+                !FactDetails(memory).contradicts(details, countsOccasions: !meta.has(.correctionReachesCopies)),
                 try successors(of: memory, at: correction.at).isEmpty
             else { continue }
             return memory

@@ -32,6 +32,8 @@ package enum MetadataKey {
     package static let stated = "mneme_stated"
     /// Marks a remembered text that a second writer has repeated, pinned or promoted. Level 14.
     package static let shared = "mneme_shared"
+    /// The hash of the derived title under which an edited memory was first stored. Level 18.
+    package static let firstTitle = "mneme_first_title"
 
     // MARK: Written outside apply, at any level
 
@@ -58,6 +60,18 @@ package enum MetadataKey {
     package static let minedUpdatedAt = "mined_updated_at"
 
     // MARK: Comparison of facts
+
+    /// Who said a message of a chat. It belongs to the caller.
+    package static let role = "role"
+
+    private static let occasions: Set<[UInt8]> = Set(
+        ["ticket", "session", "thread", "run", "conversation", "message", "channel", "time"]
+            .flatMap { [Array($0.utf8), Array($0.utf8) + "id".utf8] })
+
+    /// Whether a member says when or where a text was said, as `ticket`, `session_id` and `threadId` do. Level 18.
+    static func namesOccasion(_ key: String) -> Bool {
+        occasions.contains(key.utf8.filter { !"_-".utf8.contains($0) }.map(ASCIIFold.lowercased))
+    }
 
     /// Apply compares facts with this set, so a change to it needs a feature level.
     private static let reserved: Set = [

@@ -23,7 +23,7 @@ extension ApplyContext {
         case .consolidate(let merge):
             if let missing = try refusal(ofMissing: merge.ids) { return missing }
             let storing = try evaluate(.store, in: storedSpelling(merge.namespace), caller: merge.agentID, target: nil)
-            return try storing.and(evaluate(removing: merge.ids, by: merge.agentID)).refusal
+            return try storing.and(evaluate(removing: merge.ids, by: merge.agentID, into: merge.namespace)).refusal
         case .link(let link): return try refusal(of: link)
         case .signedLink(let signed): return try authorize(.link(signed.link))
         case .unlink(let link): return try refusal(of: link)
@@ -83,11 +83,16 @@ extension ApplyContext {
         return nil
     }
 
-    private func evaluate(removing ids: [String], by agent: String) throws(StoreError) -> PolicyDecision {
+    /// - Parameter namespace: That of a summary, which keeps the texts outdated that its sources have replaced there.
+    private func evaluate(
+        removing ids: [String], by agent: String, into namespace: String? = nil
+    ) throws(StoreError) -> PolicyDecision {
         var all = PolicyDecision.allow
         for id in ids {
             guard let memory = try visibleMemory(id: id)?.memory else { continue }
-            all = try all.and(evaluate(bulkRemoving: memory, by: agent))
+            let stays = namespace.hasSameBytes(as: memory.namespace)
+            all = try all.and(
+                stays ? evaluate(bulkRemoving: memory, by: agent) : evaluate(forgetting: memory, by: agent))
         }
         return all
     }

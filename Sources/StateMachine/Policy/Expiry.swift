@@ -19,6 +19,7 @@ extension ApplyContext {
     /// Returns the expiry of an existing memory after a store with the same title.
     func expiryAfterStore(_ command: StoreCommand, over old: Memory) throws(StoreError) -> String? {
         if try isProtectedStandard(old) { return nil }
+        if try lowersTier(command, of: old) { return command.expiresAt }
         if entry.options.hasExplicitExpiry(of: command.id) {
             // A tier is never lowered, so a store with a lower tier does not put an expiry on a permanent memory.
             return old.tier == .long && old.expiresAt == nil && command.tier != .long ? nil : command.expiresAt

@@ -55,9 +55,18 @@ extension ApplyContext {
         }
         // A subtree rule's approver decides in place of those of standards, unless the rule lets anyone approve.
         if all.needsApproval, case .queue(let approvers) = ruled, approvers.contains(where: { $0 != .human }) {
-            return ruled
+            return withoutCaller(ruled)
         }
-        return all.and(ruled)
+        return withoutCaller(all.and(ruled))
+    }
+
+    /// Nobody can approve her own request, so a write of a named approver waits only for the others.
+    private func withoutCaller(_ decision: PolicyDecision) -> PolicyDecision {
+        guard intends(.followsV2), case .queue(let approvers) = decision else { return decision }
+        let others = approvers.filter { approver in
+            if case .agent(let name) = approver { name.isEmpty || !name.hasSameBytes(as: callerName) } else { true }
+        }
+        return others.isEmpty ? .allow : .queue(others)
     }
 
     func evaluate(
@@ -98,7 +107,9 @@ extension ApplyContext {
         else {
             return writing
         }
-        return try writing.and(evaluate(accessing: held, by: agent)).and(evaluate(overwriting: held, by: agent))
+        let replacing =
+            try intends(.setsFields) ? evaluate(editing: held, by: agent) : evaluate(overwriting: held, by: agent)
+        return try writing.and(evaluate(accessing: held, by: agent)).and(replacing)
     }
 
     /// Evaluates a store. Storing over an existing title can make that memory permanent or shorten its TTL, so it is
@@ -110,7 +121,8 @@ extension ApplyContext {
         {
             all = try all.and(evaluate(editing: replaced.memory, by: agent))
         }
-        guard needsAuthorization, store.tier == .long || entry.options.hasExplicitExpiry(of: store.id),
+        guard needsAuthorization,
+            store.tier == .long || entry.options.hasExplicitExpiry(of: store.id) || intends(.setsFields),
             !MessageRow.isInbox(namespace),
             let held = try titleHolder(namespace, store.title, at: store.at)
         else { return all }

@@ -37,8 +37,6 @@ public struct ValueFilter: Hashable, Sendable {
 
     /// The filter as it was written.
     public let json: [UInt8]
-    /// Set if a member's name looks like an operator of another store, which writes those without `$`.
-    public let warning: String?
     fileprivate let condition: Condition
     /// The number of each member name that the filter uses.
     fileprivate let names: [[UInt8]: Int]
@@ -56,10 +54,10 @@ public struct ValueFilter: Hashable, Sendable {
             Result { () throws(Invalid) in
                 var parser = FilterParser(text: JSONText(bytes: bytes))
                 let root = try parser.filter(at: parser.text.skippingSpace(0), named: "filter", depth: 0)
-                return (root, parser.names, parser.warning)
+                return (root, parser.names)
             }
         }
-        (condition, names, warning) = try parsed.get()
+        (condition, names) = try parsed.get()
         nameLengths = names.keys.reduce(0) { $0 | 1 &<< UInt64($1.count) }
         self.json = json
     }
@@ -157,7 +155,8 @@ private struct FilterParser {
     let text: JSONText
     var names: [[UInt8]: Int] = [:]
     var conditionCount = 0
-    var warning: String?
+    /// Whether the part that is being read is a condition on a member, and not on the whole value.
+    var isInMember = false
 
     private static let combinators: Set = ["and", "or", "not"]
     private static let comparisons: Set = ["eq", "ne", "gt", "gte", "lt", "lte", "in", "nin", "contains"]
@@ -179,18 +178,21 @@ private struct FilterParser {
                 let shown = String(decoding: name.prefix(40), as: UTF8.self)
                 conditions.append(try operation(shown, at: child.value, depth: depth + 1))
             } else {
-                if name.count <= 8 { checkForOperator(name, at: child.value, depth: depth) }
+                if name.count <= 8 { try refuseOperator(name, at: child.value) }
                 conditions.append(try member(name, at: child.value, depth: depth))
             }
         }
         return conditions.count == 1 ? conditions[0] : .all(conditions)
     }
 
-    private mutating func checkForOperator(_ bytes: [UInt8], at offset: Int, depth: Int) {
+    /// Other stores write operators without `$`. Taken for a member, such a name would silently select other values.
+    private func refuseOperator(_ bytes: [UInt8], at offset: Int) throws(Invalid) {
         let name = String(decoding: bytes, as: UTF8.self)
-        let isCombinator = text.kind(at: offset) == .array && Self.combinators.contains(name.lowercased())
-        guard warning == nil, isCombinator || (depth > 0 && Self.comparisons.contains(name)) else { return }
-        warning = "The filter looks for a member named \(name). The operator is written $\(name.lowercased())."
+        let start = "filter has \(name) without its $; write $\(name.lowercased()), or for a member of that name "
+        if text.kind(at: offset) == .array, Self.combinators.contains(name.lowercased()) {
+            throw Invalid(message: start + #"{"\#(name)": {"$eq": […]}}"#)
+        }
+        if isInMember, Self.comparisons.contains(name) { throw Invalid(message: start + "a path such as year.\(name)") }
     }
 
     private mutating func member(_ name: [UInt8], at offset: Int, depth: Int) throws(Invalid) -> Condition {
@@ -200,6 +202,9 @@ private struct FilterParser {
         guard text.kind(at: offset) == .object else { return .member(path, .isIn([try operand(at: offset)])) }
         var members = text.children(at: offset)
         guard members.next() != nil else { return .member(path, .isObject) }
+        let wasInMember = isInMember
+        isInMember = true
+        defer { isInMember = wasInMember }
         return .member(path, try filter(at: offset, named: "filter", depth: depth + parts.count))
     }
 

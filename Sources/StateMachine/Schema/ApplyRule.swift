@@ -61,4 +61,16 @@ extension ApplyRule {
     static let importKeepsErasures = trustedTime
     /// A text that a Mneme store replaces without having known it goes to the archive. See `EarlierVersions`.
     static let concurrentEditIsArchived = trustedTime
+    /// A correction also supersedes the copies of its text from other occasions. See `FactCopies.swift`.
+    static let correctionReachesCopies = trustedTime
+    /// An update keeps the mark of a derived title. See `DerivedTitles.swift`.
+    static let updateKeepsTitleMark = trustedTime
+    /// The change stream shows when a write or a revert gives a `supersedes` link another date.
+    static let linkDatesAreRecorded = trustedTime
+    /// An import does not make a corrected text current.
+    static let importKeepsCorrections = trustedTime
+    /// An imported row lowers only the rank of the memory with its id.
+    static let importLowersOwnRank = trustedTime
+    /// The links that a store makes by itself count as the importer's own.
+    static let importTakesStoreLinks = trustedTime
 }

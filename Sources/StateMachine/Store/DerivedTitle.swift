@@ -16,7 +16,7 @@ public struct DerivedTitle: Sendable {
     public init(of content: String) {
         let line = Self.line(of: content)
         let start = WrittenText.trimmed(line.cut(toBytes: Self.bytesMax))
-        hash = hexadecimal(SHA256Digest.of(Array(content.utf8)).prefix(6))
+        hash = DerivedTitles.hash(of: content)
         withHash = "\(start)\(start == line ? "" : "…") #\(hash)"
         text = start == content ? content : withHash
     }
@@ -31,17 +31,6 @@ public struct DerivedTitle: Sendable {
             $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control }
         }
         return words.joined(separator: " ")
-    }
-
-    /// Whether this is the title that the memory was given for its first text, and not one that was set since.
-    package static func isRecorded(_ title: String, in metadata: JSONObject) -> Bool {
-        guard let hash = metadata[MetadataKey.derivedTitle]?.stringValue else { return false }
-        // Most titles have no further suffix, and regular expressions are slow.
-        if title.hasSuffix(" #" + hash) || DerivedTitle(of: title).hash == hash { return true }
-        let unnumbered = title.replacing(/\s\((?:\d|[0-9a-f-]{36})\)$/, with: "")
-        let bare = unnumbered.replacing(/\s#[0-9a-f]{12}$/, with: "")
-        return unnumbered.hasSuffix(" #" + hash) || bare.hasSuffix(" #" + hash)
-            || [unnumbered, bare].contains { DerivedTitle(of: $0).hash == hash }
     }
 
     /// Whether `title` is this title, possibly with a suffix that makes it unique.

@@ -165,7 +165,7 @@ struct PermissionTableTests {
         "moves": "{'pattern':'else','to':'s2'}", "hold": "{'ttl_seconds':9}",
         "remember": "{'content':'new','namespace':'vault'}",
         "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
-        "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}",
+        "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}", "POST /api/v2/memories/m1/forget": "{}",
         "entities": "{'canonical_name':'e','namespace':'vault'}",
         "import": "{'memories':[\(KeyedNode.row("m1", in: "vault"))]}",
         "agents": "{'agent_id':'owner','agent_type':'system'}", "signers": signer,

@@ -25,6 +25,7 @@ struct RecallWireTests {
         (query.isPrompt, query.isModelEnglish) = (true, true)
         query.wantsLaterFacts = true
         query.isMemoryText = true
+        query.omitsSuperseded = true
         query.isModelCentred = true
         query.reach = .subtree
         query.shared = ["ops/**"]
@@ -50,7 +51,7 @@ struct RecallWireTests {
     @Test func `a filter is sent as its text, from which its other fields are derived`() throws {
         let received = try Wire.decode(RecallQuery.self, from: Wire.encode(Self.fullQuery()))
         let filter = try #require(received.filter)
-        let known: Set<String> = ["json", "condition", "names", "nameLengths", "warning"]
+        let known: Set<String> = ["json", "condition", "names", "nameLengths"]
         #expect(Self.fields(of: filter) == known, "encode a new field of ValueFilter, unless it is derived from json")
         #expect(filter.matches(Array(#"{"user":{"name":"ann"},"year":2025}"#.utf8)))
         #expect(!filter.matches(Array(#"{"user":{"name":"ann"},"year":2024}"#.utf8)))

@@ -113,12 +113,12 @@ struct HookMemoryTests {
             """)
     }
 
-    @Test func `no title quotes an erased part, or else the erasure names it`() async throws {
+    @Test func `no title quotes an erased part`() async throws {
         try await shell(
             """
             say user 'The door opens with swordfish'; say assistant Noted; say user "$(seq -s ' ' 3000) shut"; capture
             mneme erase --no-wait $(holder Noted); mneme export | lacks swordfish
-            mneme mine s.jsonl; mneme erase --no-wait $(holder Noted) | grep 'not erased'
+            mneme mine s.jsonl; mneme erase --no-wait $(holder Noted); mneme export | lacks swordfish
             """)
     }
 

@@ -11,7 +11,7 @@ import Testing
         keep() { call remember "\"text\":\"$2\"" | at "$1" agent; }
         list() { call list | at "$1" agent; }
         hook() { echo '{"hook_event_name":"'${3:-SessionStart}'","cwd":"'$HOME/$2'","transcript_path":"'$HOME'/s.jsonl"}' |
-          mneme mcp hook --timeout 60 --client $1; }
+          mneme mcp hook --timeout 60 --client $1 ${hook_flags-}; }
 
         """#
 
@@ -355,6 +355,7 @@ import Testing
     @Test func `the next hook reports a capture that the key denies`() async throws {
         let lines = """
             mneme mcp install --client claude --capture
+            hook_flags=--capture-in=team
             for text in one two; do echo '{"sessionId":"s","message":{"role":"user","content":"'$text'"}}'; done > s.jsonl
             hook claude shop Stop
             for event in Stop SessionStart; do

@@ -35,7 +35,7 @@ struct FactCommandTests {
         try await HookMemoryTests().shell(
             """
             mneme remember Alpha
-            mneme store -T Beta -c Beta
+            mneme store -T Beta -c Beta --tier mid
             says 'mneme promote' mneme resolve $(holder Beta) $(holder Alpha)
             """)
     }

@@ -23,13 +23,13 @@ struct ListMessageTests {
             """)
     }
 
-    @Test func `a filter with an operator of another store gets a warning`() async throws {
+    @Test func `a filter with an operator of another store is refused`() async throws {
         try await shell(
             #"""
             for command in list 'search cache' 'recall cache'; do
-              says 'warning: .*written $and' mneme $command --filter '{"AND": [{"role": "user"}]}'
+              fails 'write $and' mneme $command --filter '{"AND": [{"role": "user"}]}'
             done
-            says 'written $gte' mneme list --filter '{"year": {"gte": 2020}}' --json
+            fails 'write $gte' mneme list --filter '{"year": {"gte": 2020}}' --json
             mneme list --filter '{"in": "Paris", "or": "so", "$and": [{"role": "user"}]}' 2>&1 | lacks warning
             """#)
     }
@@ -52,7 +52,9 @@ struct ListMessageTests {
     @Test func `a store under a title that only lists show names the memory that has it`() async throws {
         try await shell(
             #"""
-            mneme update $id -c 'The cache is Valkey'
+            # An earlier release left the title of an edited text.
+            mneme export | jq '.memories[0] |= (.content = "The cache is Valkey" | .updated_at = (now + 1 | todate))' |
+              mneme import - --on-conflict replace
             says "warning: Lists show the memory $id" mneme store -n shop -T 'The cache is Valkey' -c 'It is Dragonfly'
             mneme delete $(holder Dragonfly)
             arguments='{"title":"The cache is Valkey","content":"It is Dragonfly","namespace":"shop"}'
@@ -63,6 +65,6 @@ struct ListMessageTests {
     }
 
     @Test func `forget says that a prefix is too short`() async throws {
-        try await shell("fails 'needs eight characters' mneme forget ${id:0:6}")
+        try await shell("fails 'too short' mneme forget ${id:0:5}")
     }
 }

@@ -171,7 +171,7 @@ class IgnoredFiles(Team):
         self.ada.prepare("git config core.excludesFile '~/ada/excluded'")
         self.assertEqual(self.mined(".", other_owner), ["a"])
         self.assertEqual(self.mined("docs", other_owner), ["a"])
-        write(self.ada.clone, {".gitignore": "todo.md", "TODO.md": "todo"})
+        write(self.ada.clone, {".gitignore": "plan.md", "PLAN.md": "plan"})
         self.ada.prepare("git config core.ignoreCase true")
         self.assertEqual(self.mined(".", other_owner), ["a"])
         write(self.ada.clone.parent / "linked", {"c.md": "c"})

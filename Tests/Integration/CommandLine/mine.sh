@@ -44,7 +44,7 @@ test_mine_again() {
     has 'expire from 20.* --tier long' mneme mine export -n brief -t mid
     shows '.updated == 4 and .expires_at == null' mine export -n brief --tier long
     chat c Short 2 > short.json
-    has '2 in conversations that are too short \(1 with .*--min-messages 1' mneme mine short.json
+    has '2 in conversations that are too short \(1 with .*--min-messages 1' mneme mine short.json --min-messages 3
     mneme mine export -n 'a b' > out 2> err && return 1
     grep -q '20 because of errors' out
 

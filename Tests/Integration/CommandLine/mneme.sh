@@ -14,8 +14,8 @@ test_mneme_help() {
     has 'older\\-than\\-days' cat man/mneme-archive-purge.1
     for shell in bash zsh fish; do has 'older-than-days' mneme completions $shell; done
     ends 2 csh mneme completions csh
-    # Every command that ai-memory has, except man, is a command of mneme too.
-    is man comm -23 <(ai-memory --help | grep -oP '^  \K[a-z][a-z-]+' | sort) <(mneme commands | grep -oP '^  \K[a-z-]+' | sort)
+    # Every command that ai-memory has, except auto-consolidate and man, is a command of mneme too.
+    is $'auto-consolidate\nman' comm -23 <(ai-memory --help | grep -oP '^  \K[a-z][a-z-]+' | sort) <(mneme commands | grep -oP '^  \K[a-z-]+' | sort)
 }
 
 grep_or_nothing() { grep -E "$@" || [ $? = 1 ]; }
@@ -58,12 +58,11 @@ test_mneme_shows_related_and_later_facts() {
 
 test_mneme_shows_the_current_text() {
     id=$(mneme remember -n ops 'The cache is Redis 6' | cut -d' ' -f2)
-    mneme update "$id" -c 'The cache is Valkey 8' > shown 2> notes
-    has 'title still has the earlier text' cat notes
+    mneme update "$id" -c 'The cache is Valkey 8' > shown
     { mneme search Valkey; mneme list; mneme recall cache; } >> shown
     python3 -c 'import pty; pty.spawn(["mneme", "search", "cache"])' > terminal
     has '^  The cache is Valkey 8' cat terminal
-    has '"title":"The cache is Redis 6"' mneme list --json
+    has '"title":"The cache is Valkey 8"' mneme list --json
     { mneme forget "$id" --dry-run; mneme forget "$id"; mneme archive list; } >> shown
     is '' grep_or_nothing Redis shown terminal
     ends 2 'put -c before' mneme update "$id" 'new text'
@@ -72,7 +71,7 @@ test_mneme_shows_the_current_text() {
 
 test_mneme_says_which_text_is_current() {
     old=$(mneme store -n home -T Address 'Elm Street' | cut -d' ' -f2)
-    for removal in 'delete ID' 'forget ID' 'erase --yes ID' 'forget -p Oak'; do
+    for removal in 'delete ID' 'erase --yes ID'; do
         id=$(mneme correct --json "$old" 'Oak Lane' | jq -r .id)
         read -ra words <<< "${removal/ID/${id:0:8}}"
         mneme "${words[@]}" 2> notes
@@ -93,7 +92,7 @@ test_mneme_pins_and_forgets_by_id() {
     has 'p=10' mneme list
     ends 2 'cannot be used with' mneme forget "$id" -n other
     ends 1 'use --pattern' mneme forget briefly
-    ends 1 'not found' mneme forget "${id:0:1}"
+    ends 1 'too short' mneme forget "${id:0:1}"
     ends 2 'unexpected argument' ai-memory forget "$id"
     has "^forgot: $id" mneme forget "${id:0:8}"
     mneme archive restore "$id"
@@ -115,7 +114,7 @@ test_mneme_remember_and_the_notes_of_store() {
     ends 2 'put a text of several words in quotes' mneme remember run head -n 5 file
     ends 2 'put -- before a text that starts with a dash' mneme remember '--force is banned'
 
-    id=$(mneme store -T day -c Monday 2> said | cut -d' ' -f2)
+    id=$(mneme store -T day -c Monday --tier mid 2> said | cut -d' ' -f2)
     has "^note: this memory expires at .*'mneme promote $id'" cat said
     mneme store -T day -c Friday --tier long 2> said
     is "note: this replaced another text with the same title; 'mneme revert $id' brings it back" cat said
@@ -179,7 +178,7 @@ test_mneme_short_ids() {
 
     mneme export | jq '.links = [] | .memories = [.memories[0] + (("note-1", "note-10", "note-2") | {id: ., title: ., namespace: "notes"})]' > notes.json
     mneme import notes.json
-    ends 1 "ambiguous ID prefix 'note': 3 matches" mneme link note note-2
+    ends 1 'too short' mneme link note note-2
     for program in mneme ai-memory; do ends 1 '^note-10$' $program get note; done
     mneme forget -n notes
     ends 1 "ambiguous ID prefix 'note': 3 matches" mneme archive restore note

@@ -95,11 +95,11 @@ test_bench() {
 test_as_mneme() {
     serve ai-memory.db
     export MNEME_ENDPOINTS=$url
-    id=$(mneme store -T t -c c -n "$(printf 'long%.0s' {1..20})" | cut -d' ' -f2)
+    id=$(mneme store -T t -c c --tier mid -n "$(printf 'long%.0s' {1..20})" | cut -d' ' -f2)
     holds '.total == 0' --db scratch.db stats
     is "updated: $id [New]" env -u MNEME_ENDPOINTS mneme --endpoints "$url" update "$id" -T New
     has '"format_version": 2' mneme export
-    has '^  auto-consolidate ' mneme commands
+    has '^  consolidate ' mneme commands
     has '^USAGE: mneme pending approve' mneme pending approve --help
     ends 2 'unexpected argument' mneme stats --db x
     AI_MEMORY_DB=elsewhere.db holds '.total == 1' stats

@@ -51,7 +51,9 @@ class Store(unittest.TestCase):
 
 class Imports(Store):
     def test_no_import_stores_an_erased_id(self):
-        erased, deleted, kept = (self.node.store(title, text) for title, text in [("a", SECRET), ("b", "b"), ("c", "c")])
+        erased, deleted, kept = (
+            self.node.store(title, text) for title, text in [("a", SECRET), ("b", "b"), ("c", "c")]
+        )
         forgotten = self.node.store("d", SECRET + "!")
         self.node.link(kept, erased)
         self.said("forget", forgotten)
@@ -115,7 +117,9 @@ class Copies(Store):
         copy = self.promote(source, "acme")
         self.said("update", source, "-c", "ask the porter")
         self.said("delete", source)
-        self.assertEqual(self.node.call("POST", f"/api/v2/memories/{source}/erase", {"wait_ms": 30_000})["copies"], [copy])
+        self.assertEqual(
+            self.node.call("POST", f"/api/v2/memories/{source}/erase", {"wait_ms": 30_000})["copies"], [copy]
+        )
         self.assert_in_no_file(SECRET)
 
     def test_the_erasure_of_a_namespace_reaches_its_copies(self):
@@ -134,10 +138,16 @@ class Mining(Store):
 
     def mine(self, texts, *flags, id="chat", title="Doors"):
         mapping = {
-            str(n): {"parent": str(n - 1) if n else None, "message": {
-                "author": {"role": "assistant" if n % 2 else "user"}, "create_time": 1.7e9 + n,
-                "content": {"parts": [text]}}}
-            for n, text in enumerate(texts)}
+            str(n): {
+                "parent": str(n - 1) if n else None,
+                "message": {
+                    "author": {"role": "assistant" if n % 2 else "user"},
+                    "create_time": 1.7e9 + n,
+                    "content": {"parts": [text]},
+                },
+            }
+            for n, text in enumerate(texts)
+        }
         chat = {"id": id, "title": title, "create_time": 1.7e9, "update_time": 1.7e9 + len(texts), "mapping": mapping}
         return self.said("mine", self.write("conversations.json", json.dumps([chat])), *flags)
 

@@ -45,7 +45,8 @@ class Machine(unittest.TestCase):
 
     def attempt(self, user, *words, prefix=()):
         return subprocess.run(
-            self.command(user, words, prefix), env=self.sandbox.environment, capture_output=True, text=True, timeout=60)
+            self.command(user, words, prefix), env=self.sandbox.environment, capture_output=True, text=True, timeout=60
+        )
 
     def run_as(self, user, *words):
         done = self.attempt(user, self.mneme, *words)
@@ -123,7 +124,9 @@ class Clients(Machine):
         there = self.other_machine()
         self.serve(BOB, "--host=0.0.0.0")
         with socket.create_server(("0.0.0.0", 5000)):
-            self.assertEqual(self.status(ANN, f"http://{HERE}:9077{MEMORIES}", "--local-port", "5000", prefix=there), 403)
+            self.assertEqual(
+                self.status(ANN, f"http://{HERE}:9077{MEMORIES}", "--local-port", "5000", prefix=there), 403
+            )
 
     def test_a_client_that_has_closed_its_socket_is_not_taken_for_root(self):
         node = self.serve(BOB)
@@ -147,7 +150,9 @@ class Clients(Machine):
         self.assertEqual(self.status(ROOT, f"https://{HERE}:9077{MEMORIES}", *trust, prefix=there), 403)
         self.assertEqual(self.status(ROOT, f"http://{HERE}:9077/api/v1/sync/since", prefix=there), 200)
         key = self.run_as(BOB, "keys", "create", "--agent=bob", "--may=admin", "--gradually")
-        self.assertEqual(self.status(ANN, f"http://{HERE}:9077{MEMORIES}", "-H", f"X-API-Key: {key}", prefix=there), 200)
+        self.assertEqual(
+            self.status(ANN, f"http://{HERE}:9077{MEMORIES}", "-H", f"X-API-Key: {key}", prefix=there), 200
+        )
         self.assertEqual(self.status(ANN, f"http://{HERE}:9077{MEMORIES}", prefix=there), 403)
 
     def test_one_flag_opens_a_node_until_it_has_keys(self):
@@ -181,8 +186,14 @@ class Members(Machine):
 
     def test_a_refused_node_does_not_become_a_member(self):
         self.serve(BOB, "--raft-port=9177")
-        joining = self.start(BOB, "--join=127.0.0.1:9077", "--data-dir=two", "--port=0", "--advertise=127.0.0.1:9178",
-                             "--raft-host=0.0.0.0")
+        joining = self.start(
+            BOB,
+            "--join=127.0.0.1:9077",
+            "--data-dir=two",
+            "--port=0",
+            "--advertise=127.0.0.1:9178",
+            "--raft-host=0.0.0.0",
+        )
         self.assertNotEqual(joining.child.wait(30), 0)
         self.assertEqual(len(json.loads(self.run_as(BOB, "cluster", "members", "--json"))["members"]), 1)
 
@@ -206,7 +217,17 @@ if __name__ == "__main__":
     if os.geteuid() != 0:
         print("skipped: needs root")
     elif "IS_IN_NAMESPACE" not in os.environ:
-        command = ["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh", sys.executable, "-B", *sys.argv]
+        command = [
+            "unshare",
+            "--net",
+            "sh",
+            "-ec",
+            'ip link set lo up; exec "$@"',
+            "sh",
+            sys.executable,
+            "-B",
+            *sys.argv,
+        ]
         os.execvpe("unshare", command, os.environ | {"IS_IN_NAMESPACE": "1"})
     else:
         unittest.main()

@@ -40,14 +40,30 @@ class Capture(Home):
         """Ends a turn, and waits until a store has it. Returns what the hook said."""
         path = self.home / f"{name}.jsonl"
         turns = [("user", f"Who is {name}?"), ("assistant", f"I have not met {name}.")]
-        path.write_text("".join(json.dumps({
-            "type": role, "uuid": f"{name}-{role}", "sessionId": name, "timestamp": "2100-01-01T00:00:00Z",
-            "message": {"role": role, "content": text}}) + "\n" for role, text in turns))
+        path.write_text(
+            "".join(
+                json.dumps(
+                    {
+                        "type": role,
+                        "uuid": f"{name}-{role}",
+                        "sessionId": name,
+                        "timestamp": "2100-01-01T00:00:00Z",
+                        "message": {"role": role, "content": text},
+                    }
+                )
+                + "\n"
+                for role, text in turns
+            )
+        )
         event = {"hook_event_name": "Stop", "session_id": name, "transcript_path": str(path), "cwd": str(self.home)}
         [group] = json.loads((self.home / ".claude/settings.json").read_text())["hooks"]["Stop"]
         done = subprocess.run(
-            ["sh", "-c", group["hooks"][0]["command"].replace(" || ", " --timeout=60 || ")], input=json.dumps(event),
-            env=self.sandbox.environment | variables, capture_output=True, text=True)
+            ["sh", "-c", group["hooks"][0]["command"].replace(" || ", " --timeout=60 || ")],
+            input=json.dumps(event),
+            env=self.sandbox.environment | variables,
+            capture_output=True,
+            text=True,
+        )
         if connection:
             until(name, lambda: name in "".join(self.contents(f"--connection={connection}")), seconds=20)
         return done.stdout
@@ -109,8 +125,15 @@ class Directories(Home):
         self.sandbox.run("certs", "create", "--nodes=localhost", "--directory=mixed")
         untracked = subprocess.run(
             ["git", "ls-files", "--others", "--exclude-standard", "--exclude=/*.log"],
-            cwd=self.home, env=self.sandbox.environment, capture_output=True, text=True, check=True)
-        self.assertEqual(untracked.stdout.split(), ["backup.tar", "mixed/.gitignore", "mixed/ca.crt", "mixed/notes.txt"])
+            cwd=self.home,
+            env=self.sandbox.environment,
+            capture_output=True,
+            text=True,
+            check=True,
+        )
+        self.assertEqual(
+            untracked.stdout.split(), ["backup.tar", "mixed/.gitignore", "mixed/ca.crt", "mixed/notes.txt"]
+        )
 
     def test_linked_settings_leave_their_repository_alone(self):
         (self.home / ".config/mneme").mkdir(parents=True)
@@ -143,8 +166,13 @@ class Peers(Home):
         own, peer = self.node(), self.node()
         own.store("private")
         daemon = Process(
-            self.sandbox, self.sandbox.mneme, "sync-daemon", f"--peers=http://{peer.endpoint}",
-            f"--endpoints={own.endpoint}", f"--state={self.home}/state")
+            self.sandbox,
+            self.sandbox.mneme,
+            "sync-daemon",
+            f"--peers=http://{peer.endpoint}",
+            f"--endpoints={own.endpoint}",
+            f"--state={self.home}/state",
+        )
         self.assertEqual(daemon.child.wait(20), 1)
         self.assertIn("--quorum-peers", daemon.log())
         self.assertEqual(peer.call("GET", "/api/v1/memories")["memories"], [])
@@ -226,7 +254,9 @@ class Fleet(Home):
         upload.write_text('#!/bin/sh\nmkdir -p "offsite/$2" && cp "$1" "offsite/$2"\n')
         upload.chmod(0o755)
         for shard in *self.shards, self.shards[0]:
-            said = self.sandbox.run("backup", "backups", "--keep=2", f"--upload={upload}", f"--endpoints={shard.endpoint}")
+            said = self.sandbox.run(
+                "backup", "backups", "--keep=2", f"--upload={upload}", f"--endpoints={shard.endpoint}"
+            )
             self.assertIn("verified", said)
         self.assertEqual(self.sandbox.run("backup", "verify", str(max(self.backups.iterdir()))).count("is valid"), 2)
         manifests = [json.loads((backup / "fleet.json").read_text()) for backup in self.backups.iterdir()]

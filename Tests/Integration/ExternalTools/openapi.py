@@ -156,7 +156,9 @@ def memories(call):
     versions = call("getHistory", id=one, limit=1, before=2**40)["versions"]
     call("revertMemory", {"version": versions[0]["version"]}, id=one)
     assert call("correctMemory", {"content": "a newer fact"}, id=one)["id"] != one
-    assert call("remember", {"content": "a lasting fact"})["created"]
+    fact = call("remember", {"content": "a lasting fact"})
+    assert fact["created"]
+    assert call("forgetMemory", {}, id=fact["id"])["id"] == fact["id"]
     assert call("getHistory", id=two)["removed"]
     assert call("planUndo", agent_id="ada", since="2020-01-01")["steps"]
     assert call("setRetention", {"history_secs": 86400}) == call("getRetention")

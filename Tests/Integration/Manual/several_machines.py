@@ -144,8 +144,11 @@ class Facts:
             self.live.add(row["content"])
         elif action == "forget":
             run("forget", row["id"])
-            self.live.discard(row["content"])
-            self.forgotten.setdefault(machine, set()).add(row["content"])
+            # The texts that it has replaced go with it.
+            texts = {each["content"] for each in known} - {each["content"] for each in machine.memories()}
+            assert row["content"] in texts
+            self.live -= texts
+            self.forgotten.setdefault(machine, set()).update(texts)
         elif action == "purge":
             run("archive", "purge")
             self.gone |= self.forgotten.pop(machine, set())

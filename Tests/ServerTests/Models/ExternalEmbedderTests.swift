@@ -262,7 +262,7 @@ import Version
             let embedder = Self.embedder(url, queryTime: .milliseconds(1_500))
             let embedding = EmbeddingService(embedder)
             let operations = MemoryOperations(service: try LocalService(), embedding: embedding)
-            _ = try await operations.remember("boat", in: "n", source: "api", Caller(permissions: .all))
+            _ = try await operations.remember(RememberInput("boat", in: "n", source: "api"), Caller(permissions: .all))
             #expect(!embedder.servesQueries)
             try await embedding.stop()
         }

@@ -38,7 +38,9 @@ private final class RecordingEmbedder: TextEmbedding {
     private func remember(
         _ text: String, findsRelated: Bool = true, _ operations: MemoryOperations
     ) async throws -> Remembered? {
-        let result = try await operations.remember(text, in: "n", source: "api", findsRelated: findsRelated, caller)
+        var fact = RememberInput(text, in: "n", source: "api")
+        fact.findsRelated = findsRelated
+        let result = try await operations.remember(fact, caller)
         guard case .done(let memory) = result.value else { return nil }
         return memory
     }
@@ -99,7 +101,9 @@ private final class RecordingEmbedder: TextEmbedding {
     @Test func `a refused text does not reach the model`() async throws {
         try await withOperations { operations, _ in
             await #expect(throws: OperationError.self) {
-                try await operations.remember("We deploy on Tuesdays", in: "n", source: "api", ttlSeconds: -1, caller)
+                var fact = RememberInput("We deploy on Tuesdays", in: "n", source: "api")
+                fact.ttlSeconds = -1
+                _ = try await operations.remember(fact, caller)
             }
             #expect(embedder.texts.withLock { $0.isEmpty })
         }

@@ -58,7 +58,8 @@ import Testing
             push.revivalTimes = EarlierVersions(id: "a", times: times.compactMap { Timestamp.parse($0) }).presenceTimes
             try test.apply(.push(push))
             #expect(try test.memory("a")?.content == edited.content)
-            #expect(try test.count("archive") == (level == FeatureLevel.trustedTime && !isKnown ? 1 : 0))
+            let isArchived = level == FeatureLevel.trustedTime && !isKnown
+            #expect(try test.count("archive") == (isArchived ? 1 : 0))
         }
     }
 

@@ -225,7 +225,9 @@ def test_a_saved_key_goes_only_to_its_endpoints(tmp_path: Path, node: Node, monk
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     keyed = Node(tmp_path, *free_ports(1))
     try:
-        key = json.loads(mneme("keys", "create", "--json", "--endpoints", keyed.url, "--agent=a", "--may=admin"))["secret"]
+        key = json.loads(mneme("keys", "create", "--json", "--endpoints", keyed.url, "--agent=a", "--may=admin"))[
+            "secret"
+        ]
 
         def inherit(url: str) -> None:
             mneme("connection", "add", "work", "--endpoints", url, "--api-key", key)

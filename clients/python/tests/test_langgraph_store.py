@@ -29,7 +29,7 @@ def random_op(chance):
     value = {"n": chance.choice([1, 2.5, 10]), "o": {"x": chance.choice("xy"), "l": [1]}, "agent_id": 2**70}
     value |= chance.choice([{}, {"m": None}, {"m": "x"}])
     filters = [None, {}, {"n": {"$gt": 2, "$lte": 10}}, {"n": 1.0}, {"o": {"x": "x"}}, {"m": None}, {"m": {"$ne": "x"}}]
-    filters += [{"m": {"$eq": None}}, {"m": {"$ne": None}}]
+    filters += [{"o": {"in": "x"}}, {"or": [1]}, {"m": {"$eq": None}}, {"m": {"$ne": None}}]
     filters += [{"n": {"$lt": math.inf, "$gt": -math.inf}}, {"n": math.nan}, {"n": {"$ne": math.nan}}]
     conditions = [MatchCondition(kind, path(0, [*LABELS, "*"])) for kind in chance.choices(["prefix", "suffix"], k=2)]
     return chance.choice(

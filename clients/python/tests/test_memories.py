@@ -175,9 +175,9 @@ def test_an_agent_id_in_metadata_is_kept_or_refused(client: Client, name: str) -
     assert client.update(id, metadata=client.get(id).metadata).metadata["agent_id"] == "ada"
 
 
-def test_a_patch_changes_only_the_given_fields(client: Client, name: str) -> None:
-    client.store("T", "a", namespace=name, metadata={"user_id": "ann"}, tags="x", priority=9, patch=True)
-    stored = {client.store("T", "b", namespace=name, priority=2, patch=True, idempotency_key=name) for _ in range(2)}
+def test_a_store_changes_only_the_given_fields(client: Client, name: str) -> None:
+    client.store("T", "a", namespace=name, metadata={"user_id": "ann"}, tags="x", priority=9)
+    stored = {client.store("T", "b", namespace=name, priority=2, idempotency_key=name) for _ in range(2)}
     [memory] = [client.get(each.id) for each in stored]
     assert (memory.content, memory.metadata["user_id"], memory.tags, memory.priority) == ("b", "ann", ["x"], 2)
 
@@ -268,7 +268,7 @@ def test_a_dated_fact_is_stored_once_and_replaces_nothing(client: Client, name: 
     client.update(first.id, content="edited")
     assert client.remember(text, namespace=name, created_at=day).id == first.id
     assert client.remember(text, namespace=name, created_at="2021-03-09").created
-    assert client.remember(text + "!", namespace=name, created_at=day).created
+    assert client.remember(text + " again", namespace=name, created_at=day).created
     assert client.remember(text, namespace=name, created_at=day, metadata={"a": 1, "b": 2}, tags=["x", "y"]).created
     assert not client.remember(text, namespace=name, created_at=day, metadata={"b": 2, "a": 1}, tags=["y", "x"]).created
     assert client.get(first.id).content == "edited"
@@ -294,9 +294,23 @@ def test_a_wrong_dated_fact_is_refused(client: Client, name: str, wrong: dict[st
 
 
 @pytest.mark.parametrize("method", ["list", "count", "recall"])
-def test_the_operator_of_another_store_causes_a_warning(
-    client: Client, name: str, method: str, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_what_would_select_too_much_is_refused(client: Client, name: str, method: str) -> None:
     query = ["tea"] if method == "recall" else []
-    assert not getattr(client, method)(*query, namespace=name, filter={"AND": [{"role": "user"}]})
-    assert "$and" in caplog.text
+    with pytest.raises(mnemedb.InvalidRequest, match=r"\$and"):
+        getattr(client, method)(*query, namespace=name, filter={"AND": [{"role": "user"}]})
+    for argument in ("namespace", "filter", "tags" if query else "tag"):
+        with pytest.raises(mnemedb.InvalidRequest, match="not None"):
+            getattr(client, method)(*query, **{argument: None})
+
+
+def test_a_chat_that_is_sent_again_undoes_no_correction(client: Client, name: str) -> None:
+    chat = [{"role": "system", "content": "Be kind"}, {"role": "user", "content": "The cache is Redis"}]
+    [wrong] = results = client.remember_many(chat, namespace=name)
+    assert results.skipped == [0]
+    close = client.remember("The cache is Redis", namespace=name, tags="ops")
+    correction = client.correct(wrong.id, "The cache is Valkey")
+    assert [memory.id for memory in correction.related] == [close.id]
+    assert correction == client.get(correction.id)
+    assert not client.remember_many(chat, namespace=name)[0].created
+    marks = {memory.id: memory.superseded_by for memory in client.list(namespace=name)}
+    assert marks == {wrong.id: correction.id, close.id: None, correction.id: None}

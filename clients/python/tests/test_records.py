@@ -74,3 +74,11 @@ def test_a_queue_gives_its_oldest_item(client: Client, name: str) -> None:
     assert [client.records.pop(name, oldest=True, idempotency_key=name).value for _ in range(2)] == [0, 0]
     assert [client.records.pop(name, oldest=True).value for _ in range(2)] == [1, 2]
     assert client.records.pop(name, oldest=True) is None
+
+
+def test_an_empty_key_prefix_deletes_only_if_it_is_allowed(client: Client, name: str) -> None:
+    client.records.put(name, "k", 1)
+    for prefix in ("", None):
+        with pytest.raises(mnemedb.InvalidRequest, match="key_prefix"):
+            client.records.write([DeletePrefix(name, key_prefix=prefix)])
+    assert client.records.write([DeletePrefix(name, key_prefix="", allow_empty=True)])[0].deleted == 1

@@ -13,7 +13,7 @@ import pytest
 from nodes import Node, mneme
 
 import mnemedb
-from mnemedb import Client, DeletePrefix
+from mnemedb import Client
 
 
 def test_a_task_takes_its_own_lease_after_the_block_that_started_it(client: Client, name: str) -> None:
@@ -115,7 +115,6 @@ def test_empty_settings_are_passed_on(client: Client, name: str) -> None:
         assert next(watch).id == stored.id
     assert client.list(namespace=name, since="", until="")
     assert client.recall("tea", namespace=name, since="", until="")
-    assert client.list(namespace=name, tag="") == []
 
 
 def test_a_filter_is_json_text(client: Client, name: str) -> None:
@@ -125,12 +124,6 @@ def test_a_filter_is_json_text(client: Client, name: str) -> None:
     assert [memory.title for memory in client.list(namespace=name, filter=only)] == ["ann"]
     assert [memory.title for memory in client.recall("tea", namespace=name, filter=only)] == ["ann"]
     assert client.count(namespace=name, filter=only) == 1
-
-
-def test_an_empty_key_prefix_clears_a_space(client: Client, name: str) -> None:
-    for step in (DeletePrefix(name, key_prefix=""), DeletePrefix(prefix=name, key_prefix="")):
-        client.records.put(name, "k", 1)
-        assert client.records.write([step])[0].deleted == 1
 
 
 def test_a_directory_opens_with_the_key_of_the_environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -147,15 +140,6 @@ def test_a_directory_opens_with_the_key_of_the_environment(tmp_path: Path, monke
         assert db.get(db.store("Copy", "aisle", metadata=original.metadata).id).metadata["agent_id"] == "ada"
     finally:
         mnemedb.stop(path)
-
-
-@pytest.mark.parametrize(("allow_empty", "warnings"), [(None, 1), (True, 0)])
-def test_an_empty_key_prefix_warns_unless_it_is_allowed(
-    client: Client, name: str, caplog: pytest.LogCaptureFixture, allow_empty: bool | None, warnings: int
-) -> None:
-    client.records.put(name, "k", 1)
-    assert client.records.write([DeletePrefix(name, key_prefix="", allow_empty=allow_empty)])[0].deleted == 1
-    assert caplog.text.count("empty key_prefix") == warnings
 
 
 def test_a_seed_displaces_its_correction_and_warns(client: Client, name: str, caplog: pytest.LogCaptureFixture) -> None:
@@ -203,7 +187,7 @@ def test_the_result_of_remember_has_the_plain_types_that_yaml_needs(client: Clie
 
 def test_a_prompt_marks_a_corrected_memory(client: Client, name: str) -> None:
     correction = client.correct(client.remember("The cache is Redis", namespace=name).id, "The cache is Valkey")
-    current, old = client.recall("cache", namespace=name)
+    current, old = client.recall("cache", namespace=name, superseded=True)
     assert "superseded_by" not in str(current)
     assert f"superseded_by={correction.id!r}" in str(old)
 

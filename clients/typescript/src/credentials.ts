@@ -46,7 +46,7 @@ export class Credentials {
 
 /** `MNEME_SAVED_FOR` has the 32-bit FNV-1a of a saved key, a space and its endpoints. */
 function savedEndpoints(key: string): string | undefined {
-  const checksum = [...key].reduce((sum, character) => Math.imul(sum ^ character.charCodeAt(0), 0x01000193), 0x811c9dc5);
+  const checksum = [...key].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 0x01000193), 0x811c9dc5);
   const prefix = `${checksum >>> 0} `;
   const scope = process.env.MNEME_SAVED_FOR;
   return scope?.startsWith(prefix) ? scope.slice(prefix.length) : undefined;

@@ -1,28 +1,26 @@
 import { array, fields, prose, segment, someTags, text, version, WRITE } from "./arguments.js";
-import { importFact } from "./dated.js";
 import { Eraser } from "./erasure.js";
-import { Conflict, InvalidRequest, MnemeError, NotFound } from "./errors.js";
+import { MnemeError, NotFound } from "./errors.js";
 import { readMessage } from "./messages.js";
 import type { Reply } from "./responses.js";
 import { newKey } from "./session.js";
 import type { Session } from "./session.js";
 import type {
-  CallOptions, ChatItem, CorrectOptions, Erasure, FactOptions, Fields, History, IfVersion, ListOptions, Memory,
-  MemoryVersion, NamespaceErasure, NamespaceErasureOptions, Page, RecallOptions, Remembered, RememberedList,
-  RememberOptions, ScoredMemory, Selection, Stored, StoreOptions, UpdateOptions, Version, WriteOptions,
+  CallOptions, ChatItem, Corrected, CorrectOptions, Erasure, FactOptions, Fields, FoundMemory, History, IfVersion,
+  ListOptions, Memory, MemoryVersion, NamespaceErasure, NamespaceErasureOptions, Page, RecallOptions, Remembered,
+  RememberedList, RememberOptions, ScoredMemory, Selection, Stored, StoreOptions, UpdateOptions, Version, WriteOptions,
 } from "./types.js";
 import { decode, newPage, stringify } from "./values.js";
 
 const V1 = "/api/v1/memories";
 const V2 = "/api/v2/memories";
-const ID_LENGTH = 36;
-const PREFIX_LENGTH_MIN = 6;
 const RECALL_LIMIT_MAX = 50;
 const BATCH_MAX = 1000;
 const TEXT = `namespace tags metadata ttlSecs ${WRITE}`;
 const REMEMBER = `${TEXT} related`;
 const SCOPE = "namespace subtree filter signal";
 const SEARCH = `${SCOPE} since until limit partial`;
+const RECALL = `${SEARCH} tags budgetTokens touch minScore laterFacts snippet superseded`;
 const AUTHOR_IS_RESERVED = "metadata.agent_id is set by the node; use the client's option agentId, or another name";
 
 /** The authors of the memories that this process has read, which may be deleted by now or belong to another store. */
@@ -62,6 +60,10 @@ function withoutWarning(reply: Reply): Reply {
   return { ...reply, body: { ...reply.body, warning: null } };
 }
 
+function pathOf(id: string, action?: string): string {
+  return action ? `${V2}/${segment(id, "id")}/${action}` : `${V1}/${segment(id, "id")}`;
+}
+
 function unlessMissing(error: unknown): undefined {
   if (error instanceof NotFound) return undefined;
   throw error;
@@ -93,7 +95,8 @@ function requireFiltered(request: Fields, body: Fields): void {
 
 function extend<T>(page: Page<T>, request: Fields, { body, position }: Reply): Page<T> {
   requireFiltered(request, body);
-  page.push(...body.memories.map(memory));
+  const current = new Map(Object.entries(body.superseded_by ?? {}));
+  page.push(...body.memories.map((row: Fields) => memory<T>({ superseded_by: current.get(row.id) ?? null, ...row })));
   page.missingShards = [...new Set([...page.missingShards, ...(body.missing_shards ?? [])])];
   // A watch from the position of a complete response would not report what another one lacks.
   page.position = page.missingShards.length > 0 ? undefined : page.position ?? position;
@@ -115,17 +118,16 @@ export class Memories {
   async remember(content: string, options: FactOptions = {}): Promise<Remembered> {
     const request = { ...fields(options, `${REMEMBER} createdAt`), content: prose(content, "content") };
     warnIfDropped(await this.#otherAuthor(request, options));
-    if ("created_at" in request) return importFact(this.#session, writable(request), options);
     return this.#remember(writable(request), options);
   }
 
   /**
-   * Remembers texts or chat messages in order. `role` and `name` become metadata. Tool calls and reasoning are left
-   * out, and `skipped` lists the items that have nothing else. After an error the items in its `completed` remain,
-   * and repeating the call doubles none.
+   * Remembers texts or chat messages in order. `role` and `name` become metadata. System messages, tool calls and
+   * reasoning are left out, and `skipped` lists the items that have nothing else. After an error the items in its
+   * `completed` remain. Repeating the call doubles none, and stores no text again that has been corrected.
    */
   async rememberMany(items: readonly ChatItem[], options: RememberOptions = {}): Promise<RememberedList> {
-    const shared = writable(fields(options, REMEMBER));
+    const shared = writable({ ...fields(options, REMEMBER), unless_corrected: true });
     warnIfDropped(await this.#otherAuthor(options, options));
     const messages: (Fields | undefined)[] = array(items, "items").map(readMessage);
     const skipped = [...messages.keys()].filter((index) => !messages[index]);
@@ -139,35 +141,19 @@ export class Memories {
     return Object.defineProperty(results, "skipped", { value: skipped }) as RememberedList;
   }
 
-  /**
-   * Stores a memory, by default without an expiry, or overwrites the one with this title in the namespace.
-   *
-   * Overwriting replaces the tags and metadata even if none are given, never lowers the tier, priority or confidence,
-   * and keeps an earlier expiry. With `patch`, the given fields change as in `update`, and the others stay.
-   */
+  /** Stores a memory, by default without an expiry. One with this title gets the given fields and keeps the others. */
   async store(title: string, content: string, options: StoreOptions = {}): Promise<Stored> {
-    const names = `tier priority confidence patch ifVersion ifAbsent ${TEXT}`;
-    const { patch, ...given } = fields(options, names);
-    if (patch && ("ttl_secs" in given || "if_version" in given || given.if_absent)) {
-      throw new TypeError("patch excludes ttlSecs, ifVersion and ifAbsent; use update()");
-    }
-    const change = { ...given, title: prose(title, "title"), content: prose(content, "content") };
-    const keyed = { ...options, idempotencyKey: options.idempotencyKey ?? newKey() };
-    try {
-      const body = { tier: "long", ...change, if_absent: patch || given.if_absent };
-      return versioned(withoutWarning(await this.#write("POST", V1, body, keyed)));
-    } catch (error) {
-      const id = patch && error instanceof Conflict && error.details.current?.id;
-      if (!id) throw error;
-      return versioned(withoutWarning(await this.#write("PUT", `${V1}/${segment(id, "id")}`, change, keyed, "patch")));
-    }
+    const given = fields(options, `tier priority confidence ifVersion ifAbsent ${TEXT}`);
+    const body = { ...given, title: prose(title, "title"), content: prose(content, "content") };
+    return versioned(withoutWarning(await this.#write("POST", V1, body, options)));
   }
 
-  /** Returns the memories that best match a query, best first: 10 by default, and at most 50. */
+  /** Returns the current memories that best match a query, best first: 10 by default, and at most 50. */
   async recall(query: string, options: RecallOptions = {}): Promise<Page<ScoredMemory>> {
     const request = {
       limit: 10, versions: true, context: prose(query, "query"), utc_offset_minutes: -new Date().getTimezoneOffset(),
-      ...fields(options, `${SEARCH} tags budgetTokens touch minScore laterFacts snippet`, { tags: someTags }),
+      superseded: false,
+      ...fields(options, RECALL, { tags: someTags }),
     };
     if (request.limit > RECALL_LIMIT_MAX) throw new TypeError(`limit must be at most ${RECALL_LIMIT_MAX}; use list()`);
     const page = extend(newPage<ScoredMemory>(), request, await this.#session.read("/api/v1/recall", request, options));
@@ -178,19 +164,22 @@ export class Memories {
   }
 
   /** Returns a memory, if it exists. */
-  async get(id: string, options: CallOptions = {}): Promise<Memory | undefined> {
+  async get(id: string, options: CallOptions = {}): Promise<FoundMemory | undefined> {
     fields(options, "signal");
-    const read = async () => versioned(await this.#session.get(await this.#path(id, options), {}, options));
-    return read().catch(unlessMissing);
+    const reply = await this.#session.get(pathOf(id), { successors: true }, options).catch(unlessMissing);
+    if (!reply) return undefined;
+    const { successors, ...row } = reply.body;
+    return versioned({ ...reply, body: { ...row, superseded_by: successors?.at(-1) ?? null } });
   }
 
   /** Lists memories by priority, then newest first. Without `limit` it lists all. */
-  async list(options: ListOptions = {}): Promise<Page<Memory>> {
+  async list(options: ListOptions = {}): Promise<Page<FoundMemory>> {
     const { tag, limit = Infinity, cursor = "", ...rest } = fields(options, `${SEARCH} tag tier agentId cursor`);
-    const page = newPage<Memory>();
+    const page = newPage<FoundMemory>();
     while (page.length < limit) {
       const window = { cursor: page.cursor ?? cursor, limit: Math.min(limit - page.length, BATCH_MAX) };
-      extend(page, rest, await this.#session.get(V1, { ...rest, ...window, tags: tag, versions: true }, options));
+      const query = { ...rest, ...window, tags: tag, versions: true, successors: true };
+      extend(page, rest, await this.#session.get(V1, query, options));
       if (!page.cursor) break;
     }
     return page;
@@ -215,22 +204,19 @@ export class Memories {
     const names = `title content namespace tags metadata tier priority confidence expiresAt ifVersion ${WRITE}`;
     const body = fields(options, names);
     if (Object.keys(body).every((name) => name === "if_version")) throw new TypeError("give a field to change");
-    const path = await this.#path(id, options);
-    return versioned(withoutWarning(await this.#write("PUT", path, body, options)));
+    return versioned(withoutWarning(await this.#write("PUT", pathOf(id), body, options)));
   }
 
-  /** Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one. */
-  async correct(id: string, content: string, options: CorrectOptions = {}): Promise<Memory & { warning?: string }> {
-    const body = { ...fields(options, `title tags metadata ${WRITE}`), content: prose(content, "content") };
-    const path = `${V2}/${await this.#id(id, options)}/correct`;
-    return versioned(await this.#write("POST", path, body, options));
+  /** Stores and returns a memory that supersedes another, and the copies of its text from other occasions. */
+  async correct(id: string, content: string, options: CorrectOptions = {}): Promise<Corrected> {
+    const request = { ...fields(options, `title tags metadata ${WRITE}`), content: prose(content, "content") };
+    const reply = await this.#write("POST", pathOf(id, "correct"), request, options);
+    return versioned({ ...reply, body: { ...reply.body, related: reply.body.related?.map(memory) ?? null } });
   }
 
-  /** Moves a memory to the archive, from which `revert` brings it back. Returns whether it existed. */
+  /** Archives a memory with the texts that it replaced, and returns whether it existed. `revert` undoes that. */
   async forget(id: string, options: WriteOptions = {}): Promise<boolean> {
-    fields(options, WRITE);
-    const whole = text(id, "id").length < ID_LENGTH ? await this.#wholeId(id, options) : id;
-    return whole !== undefined && (await this.#archive([whole], options)).length > 0;
+    return Boolean(await this.#act(id, "forget", fields(options, WRITE), options).catch(unlessMissing));
   }
 
   /**
@@ -266,8 +252,7 @@ export class Memories {
   /** Deletes a memory without archiving it. Returns whether it existed. */
   async delete(id: string, options: IfVersion & WriteOptions = {}): Promise<boolean> {
     const condition = fields(options, `ifVersion ${WRITE}`);
-    const remove = async () => this.#session.write("DELETE", await this.#path(id, options), condition, options);
-    return Boolean(await remove().catch(unlessMissing));
+    return Boolean(await this.#session.write("DELETE", pathOf(id), condition, options).catch(unlessMissing));
   }
 
   /**
@@ -294,7 +279,7 @@ export class Memories {
   /** Returns the versions of a live, archived or deleted memory. */
   async history(id: string, options: CallOptions = {}): Promise<History> {
     const query = fields(options, "signal");
-    const path = `${V2}/${await this.#id(id, options, true)}/history`;
+    const path = pathOf(id, "history");
     const versions: MemoryVersion[] = [];
     for (;;) {
       const { body } = await this.#session.get(path, query, options);
@@ -323,13 +308,13 @@ export class Memories {
   }
 
   async #act(id: string, action: string, body: Fields, options: WriteOptions): Promise<Reply> {
-    return this.#session.write("POST", `${V2}/${await this.#id(id, options, true)}/${action}`, body, options);
+    return this.#session.write("POST", pathOf(id, action), body, options);
   }
 
   /** Sends a write whose response names the author or the writer. */
-  async #write(method: string, path: string, body: Fields, options: WriteOptions, part?: string): Promise<Reply> {
+  async #write(method: string, path: string, body: Fields, options: WriteOptions): Promise<Reply> {
     const author = await this.#otherAuthor(body, options);
-    const reply = await this.#session.write(method, path, writable(body), options, part);
+    const reply = await this.#session.write(method, path, writable(body), options);
     warnIfDropped(author, (reply.body.metadata ?? reply.body).agent_id);
     return reply;
   }
@@ -342,29 +327,5 @@ export class Memories {
       || (await this.list({ filter: { agent_id: author }, limit: 1, partial: true, signal })).length > 0;
     if (!isKnown) throw new TypeError(AUTHOR_IS_RESERVED);
     return author;
-  }
-
-  async #path(id: string, options: CallOptions): Promise<string> {
-    return `${V1}/${await this.#id(id, options)}`;
-  }
-
-  /** Returns an id as a segment. A node takes one character for a prefix, so a short id must be a whole one. */
-  async #id(id: string, options: CallOptions, mayBeRemoved = false): Promise<string> {
-    const name = segment(id, "id");
-    if (id.trim().length >= PREFIX_LENGTH_MIN) return name;
-    const path = mayBeRemoved ? `${V2}/${name}/history` : `${V1}/${name}`;
-    try {
-      if ((await this.#session.get(path, {}, options)).body.id === id) return name;
-    } catch (error) {
-      // An ambiguous prefix is an invalid request.
-      if (!(error instanceof InvalidRequest)) throw error;
-    }
-    const reason = `a prefix of an id needs at least ${PREFIX_LENGTH_MIN} characters`;
-    throw new InvalidRequest(`"${id}" is too short: ${reason}`, 400);
-  }
-
-  /** When a call is repeated, only the history still knows the prefix. */
-  async #wholeId(id: string, { signal }: CallOptions): Promise<string | undefined> {
-    return (await this.get(id, { signal }) ?? await this.history(id, { signal }).catch(unlessMissing))?.id;
   }
 }

@@ -43,6 +43,7 @@ function contentOf(item: any, hasRole: boolean, name: string): string {
 export function readMessage(item: any, index: number): Fields | undefined {
   const name = `item ${index}`;
   const role = item?.role ?? ROLES.get(item?.getType?.() ?? item?.type);
+  if (role === "system" || role === "developer") return undefined;
   // LangChain saves the fields of a message in `data`.
   const message = role && Object.keys(item).sort().join() === "data,type" ? item.data : item;
   const isTool = role === "tool" || role === "function";

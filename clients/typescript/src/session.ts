@@ -250,6 +250,7 @@ export class Session {
       "Idempotency-Key": part ? createHash("sha256").update(`${key} ${part}`).digest("hex") : key,
       "X-Agent-Id": this.#agentId,
       "X-Consistency": key ? undefined : this.#consistency,
+      "X-Mneme-Rules": "v2",
       "X-Mneme-Shard": shard,
     };
     return Object.fromEntries(Object.entries(all).flatMap(([name, value]) => (value ? [[name, value]] : [])));

@@ -88,10 +88,7 @@ export interface Standing {
   confidence?: number;
 }
 
-export interface StoreOptions extends Omit<RememberOptions, "related">, Standing, Condition {
-  /** Changes only the given fields of an existing memory. It excludes `ttlSecs` and conditions. */
-  patch?: boolean;
-}
+export type StoreOptions = Omit<RememberOptions, "related"> & Standing & Condition;
 
 export interface CorrectOptions extends WriteOptions, Annotations {
   title?: string;
@@ -140,6 +137,8 @@ export interface RecallOptions extends SearchOptions {
   laterFacts?: boolean;
   /** Adds each memory's best passage, which also replaces a text that does not fit `budgetTokens`. */
   snippet?: boolean;
+  /** Also returns corrected memories, after their corrections. */
+  superseded?: boolean;
 }
 
 export interface ChatMessage {
@@ -176,12 +175,21 @@ export interface Memory extends Stored {
   expiresAt?: Date;
 }
 
-export interface ScoredMemory extends Memory {
+export interface FoundMemory extends Memory {
+  /** The id of the current memory, if this one has been corrected. */
+  supersededBy?: string;
+}
+
+export interface Corrected extends Memory {
+  /** Close copies of the old text that are still current. */
+  related?: Memory[];
+  warning?: string;
+}
+
+export interface ScoredMemory extends FoundMemory {
   score: number;
   /** With `minScore`: how closely the memory is related to the query, from 0 to 1. */
   relevance?: number;
-  /** The id of the memory that corrects this one. */
-  supersededBy?: string;
   /** With `laterFacts`: the id of a later fact that may have replaced this one. */
   followedBy?: string;
   /** With `snippet`: the passage that best matches the query, or all of a short text. */

@@ -124,12 +124,12 @@ test("a dated fact is stored once, and replaces nothing", async (t) => {
   const db = connect(node.address, { agentId: "bot" });
   const createdAt = new Date("2020-03-09T00:00:00Z");
   for (const text of ["Ann moved to Lisbon", "Zoë moved.\nTwice.", "é".repeat(100)]) {
-    const first = await db.remember(text, { createdAt });
+    const first = await db.remember(text, { createdAt, related: false });
     const memory = await db.get(first.id);
     assert.deepEqual([first.created, memory.createdAt, memory.metadata.agent_id], [true, createdAt, "bot"]);
     await db.update(first.id, { content: "edited" });
     for (const same of [createdAt, "2020-03-09", "2020-03-09T01:00:00+01:00"]) {
-      assert.deepEqual(await db.remember(text, { createdAt: same }), { ...first, created: false });
+      assert.deepEqual(await db.remember(text, { createdAt: same, related: false }), { ...first, created: false });
     }
     assert.ok((await db.remember(text, { createdAt: "2021-03-09" })).created);
     assert.ok((await db.remember(text, { createdAt, metadata: { b: 1, a: "é" } })).created);
@@ -138,8 +138,8 @@ test("a dated fact is stored once, and replaces nothing", async (t) => {
     mneme("import", file, "-n", "global", "--endpoints", node.address);
     assert.equal((await db.get(first.id)).content, "edited");
   }
-  await assert.rejects(db.remember("tea", { createdAt: "2020-02-30" }), TypeError);
-  await assert.rejects(db.remember("tea", { createdAt, ttlSecs: 5 }), TypeError);
+  await assert.rejects(db.remember("tea", { createdAt: "2020-02-30" }), InvalidRequest);
+  await assert.rejects(db.remember("tea", { createdAt, ttlSecs: 5 }), InvalidRequest);
   await assert.rejects(db.remember("tea", { createdAt, namespace: "a b" }), InvalidRequest);
   assert.equal(await db.count(), 9);
 });
@@ -152,12 +152,10 @@ test("related: false omits the similar memories", async (t) => {
   assert.deepEqual((await db.rememberMany(["Ann drinks white tea"], { related: false }))[0].related, []);
 });
 
-test("the operator of another store causes a warning", async (t) => {
-  const warnings = recordWarnings(t);
+test("the operator of another store is refused", async (t) => {
   const db = connect((await serve(t)).address);
   const filter = { AND: [{ role: "user" }] };
-  await db.list({ filter });
-  await db.count({ filter });
-  await db.recall("tea", { filter });
-  assert.equal(warnings().filter((warning) => warning.includes("$and")).length, 3);
+  await assert.rejects(db.list({ filter }), /\$and/);
+  await assert.rejects(db.count({ filter }), /\$and/);
+  await assert.rejects(db.recall("tea", { filter }), /\$and/);
 });

@@ -24,7 +24,7 @@ describe("a store", () => {
 
   it("patches, forgets, reverts, corrects and erases a memory", async () => {
     const { id, version } = await db.store("Port", "22", { metadata: { seen_at: new Date(0) }, priority: 9 });
-    const patch = () => db.store("Port", "2222", { priority: 2, patch: true, idempotencyKey: "patch" });
+    const patch = () => db.store("Port", "2222", { priority: 2, idempotencyKey: "patch" });
     assert.deepEqual(await patch(), await patch());
     const { priority, metadata, createdAt } = await db.get(id);
     assert.deepEqual([priority, metadata.seen_at, createdAt.constructor], [2, "1970-01-01T00:00:00.000Z", Date]);

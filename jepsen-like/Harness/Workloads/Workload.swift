@@ -50,7 +50,7 @@ public enum Workloads {
         ExpiryWorkload(), LivesWorkload(), PoliciesWorkload(), ApprovalsWorkload(), BackupWorkload(), WebhookWorkload(),
         MeshWorkload(), TitleWorkload.plain, TitleWorkload.delayed, RulesWorkload(), KeysWorkload(), RightsWorkload(),
         SignaturesWorkload(), WatchWorkload(), LeaseWorkload(), HistoryWorkload(), ErasureWorkload(), RecordWorkload(),
-        FleetWorkload(), ChangesWorkload(),
+        FleetWorkload(), ChangesWorkload(), FactsWorkload(),
     ]
     /// Looks up a workload by name, and throws an error that lists the valid names if there is none.
     public static func named(_ name: String) throws(HarnessError) -> any Workload {

@@ -116,8 +116,17 @@ extension StoreWorkload {
         } else if case .governed(let request) = envelope.command, case .delete = request.action, options.replacesRank {
             options = .undoingStore
         }
+        if random.next(below: 2) == 0 { options.intent = intent() }
         envelope.options = options
         envelope.caller = random.pick(Self.callers + ["system"])
+    }
+
+    private mutating func intent() -> WriteIntent {
+        var intent = WriteIntent(.init(rawValue: UInt64(random.next(below: 1_024))))
+        intent.midSeconds = 600
+        if random.next(below: 2) == 0 { intent.derivedTitle = word() }
+        if random.next(below: 8) == 0 { intent.statedAt = "2020-01-01T00:00:00+00:00" }
+        return intent
     }
 
     private mutating func siteReport() -> Command {

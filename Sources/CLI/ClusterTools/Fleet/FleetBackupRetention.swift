@@ -44,6 +44,9 @@ public struct FleetBackupRetention {
         guard let bytes = FileManager.default.contents(atPath: "\(directory)/\(FleetBackup.manifestName)") else {
             return nil
         }
-        do { return try JSONValue.parse(Array(bytes))["fleet_id"]?.stringValue } catch { return nil }
+        do { return try JSONValue.parse(Array(bytes))["fleet_id"]?.stringValue } catch {
+            // The manifest is damaged.
+            return nil
+        }
     }
 }

@@ -11,13 +11,6 @@ public enum MemoryInput {
         return tier
     }
 
-    /// Returns `tier` if it exists. An unknown tier is ignored with a warning, because v0.6.3 accepts it.
-    public static func knownTier(_ tier: String?) -> String? {
-        guard let tier, !tiers.contains(tier) else { return tier }
-        Console.error("warning: unknown tier '\(tier)' is ignored (use short, mid, long)")
-        return nil
-    }
-
     /// Whether `id` can be an abbreviation. A complete UUID needs no lookup.
     public static func mayBePrefix(_ id: String) -> Bool { !id.isEmpty && UUID(uuidString: id) == nil }
 

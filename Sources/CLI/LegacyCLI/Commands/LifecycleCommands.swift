@@ -16,6 +16,7 @@ enum LifecycleCommands {
         [.namespace, .option("pattern", "p", help: "Only memories that contain all these words"), .tier, .dryRun]
     ) { call in
         // Ignoring an unknown tier would forget more than the user asked for.
+        if !call.host.isCalledAsAIMemory { _ = try call.knownTier() }
         let tier = call["tier"].flatMap { MemoryInput.tiers.contains($0) ? $0 : nil }
         guard tier != nil || call.flag("namespace") || call.flag("pattern") else {
             throw CommandFailure(
@@ -48,7 +49,7 @@ enum LifecycleCommands {
     static let forgetWithID = Subcommand(
         "forget", "Archive one memory, or all that match a filter",
         [
-            .argument("id", help: "Id of the memory, or its first eight characters").optional.excluding(
+            .argument("id", help: "Id of the memory, or a unique prefix").optional.excluding(
                 "namespace", "pattern", "tier")
         ] + forget.parameters
     ) { call in
@@ -57,19 +58,13 @@ enum LifecycleCommands {
         let missing = CommandFailure("not found: \(given); to forget memories by their words, use --pattern")
         guard let memory = try await store.find(given)?["memory"] else { throw missing }
         let id = memory.string("id")
-        // A shorter prefix, such as a word or the position of a hit, would select an arbitrary memory.
-        guard given.count >= MemoryText.shortID(id).count else {
-            throw CommandFailure(
-                "not found: \(given); a prefix of an id needs eight characters here, such as \(MemoryText.shortID(id)). "
-                    + "To forget memories by their words, use --pattern")
-        }
-        let request: JSONValue = ["ids": [.string(id)], "reason": "forget"]
         if call.flag("dry-run") {
             try await requireDryRuns(store)
-            try await store.send("POST", "/api/v1/archive", request.adding("dry_run", true))
+            try await store.send("POST", "/api/v1/archive", ["dry_run": true, "ids": [.string(id)]])
             return report(dryRuns: [["memories": [memory], "would_delete": 1]], call) { "would forget \($0) memories" }
         }
-        guard try await store.send("POST", "/api/v1/archive", request).integer("count") == 1 else { throw missing }
+        let result = try await store.send("POST", "/api/v2/memories/\(QueryString.percentEncoded(id))/forget", [:])
+        if MemoryCommands.reportIfQueued(result, "forget", memory, call) { return }
         call.report(["deleted": 1, "id": .string(id)], or: "forgot: \(id) [\(memory.shownTitle)]")
         if let advice = memory.adviceAfterRemoval { Console.error("note: " + advice) }
     }
@@ -202,7 +197,10 @@ enum LifecycleCommands {
         [
             .argument("ids", help: "Comma-separated ids of 2 to 100 memories, which are archived"),
             .option("title", "T", help: "Title of the summary").required.dashed,
-            .option("summary", "s", help: "Content of the summary").required.dashed, .ownNamespace,
+            .option("summary", "s", help: "Content of the summary").required.dashed,
+            .option(
+                "namespace", "n",
+                help: "Namespace; by default that of the memories, or the project's when run as ai-memory"),
         ]
     ) { call in
         let store = try await call.store()
@@ -210,7 +208,7 @@ enum LifecycleCommands {
         for id in call.list("ids") ?? [] { ids.append(try await call.memoryID(id, in: store)) }
         let id = try await store.consolidate(
             ids, title: call.text("title"), summary: call.text("summary"),
-            namespace: call.ownNamespace(in: store))
+            namespace: call["namespace"] ?? (call.host.isCalledAsAIMemory ? CallerIdentity.defaultNamespace() : nil))
         call.report(
             ["consolidated": .count(ids.count), "id": .string(id)], or: "consolidated \(ids.count) memories into: \(id)"
         )
@@ -385,12 +383,13 @@ enum LifecycleCommands {
 extension StoreClient {
     /// - Returns: the id of the summary.
     func consolidate(
-        _ ids: [String], title: String, summary: String, namespace: String, tier: String = "long"
+        _ ids: [String], title: String, summary: String, namespace: String?, tier: String = "long"
     ) async throws -> String {
         let body: JSONValue = [
-            "ids": .strings(ids), "namespace": .string(namespace), "summary": .string(summary), "tier": .string(tier),
+            "ids": .strings(ids), "summary": .string(summary), "tier": .string(tier),
             "title": .string(title),
         ]
-        return try await send("POST", "/api/v1/consolidate", body).string("id")
+        return try await send("POST", "/api/v1/consolidate", body.adding("namespace", .optional(namespace))).string(
+            "id")
     }
 }

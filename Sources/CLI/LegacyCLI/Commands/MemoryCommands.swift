@@ -70,7 +70,8 @@ enum MemoryCommands {
             call.host.isCalledAsAIMemory
             ? call["expires-at"] : try call["expires-at"].map(call.host.localTime)
         let change = JSONValue.present([
-            "title": .optional(call["title"]), "content": .optional(call["content"]), "tier": .optional(call.knownTier),
+            "title": .optional(call["title"]), "content": .optional(call["content"]),
+            "tier": .optional(try call.knownTier()),
             "namespace": .optional(call["namespace"]), "tags": call.list("tags").map { .strings($0) },
             "priority": call.integer("priority").map { .count($0) },
             "confidence": try call.number("confidence").map { .double($0) }, "expires_at": .optional(end),
@@ -88,12 +89,6 @@ enum MemoryCommands {
         if end == "" { MemoryOutput.warn(result["warning"]?.stringValue) }
         call.print(
             call.wantsJSON ? memory.text(inOrder: FieldOrderJSON.order) : "updated: \(id) [\(memory.shownTitle)]")
-        if !call.host.isCalledAsAIMemory, before.hasDerivedTitle, before["title"] == memory["title"],
-            before["content"] != memory["content"]
-        {
-            Console.error(
-                "note: the stored title still has the earlier text, which JSON and exports show; -T replaces it")
-        }
     }
 
     static let get = Subcommand("get", "Show a memory and its links", [.id]) { call in
@@ -133,7 +128,7 @@ enum MemoryCommands {
         call.report(result, or: "promoted (vertical): \(source) → \(target) (clone: \(clone))")
     }
 
-    private static func reportIfQueued(
+    static func reportIfQueued(
         _ result: JSONValue, _ action: String, _ memory: JSONValue, _ call: Invocation
     ) -> Bool {
         guard let pendingID = result["pending_id"]?.stringValue else { return false }

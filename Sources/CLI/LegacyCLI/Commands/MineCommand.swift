@@ -16,7 +16,8 @@ enum MineCommand {
             .option("format", "f", help: "Read only this format: \(formats); detected by default"),
             .option("namespace", "n", help: "Namespace; by default <format>-export, or notes"),
             .option("tier", "t", help: "Tier: short, mid or long; by default long, or mid when run as ai-memory"),
-            .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"),
+            .option(
+                "min-messages", nil, .unsigned, help: "Skip conversations with fewer messages; 3 when run as ai-memory"),
             .flag("redact", help: "Leave out text that looks like a credential in notes too, as in conversations"),
             .flag("no-redact", help: "Keep such text in conversations; the default when run as ai-memory"),
             .flag("prune", help: "Archive the folder's notes whose files are gone or empty"),
@@ -34,7 +35,7 @@ enum MineCommand {
         var options = Miner.Options(tier: tier, expiresAt: NodeSettings(call.settings).expiry(for: tier))
         options.format = format
         options.namespace = call["namespace"]
-        options.messagesMin = call.count("min-messages")
+        options.messagesMin = messagesMin(call)
         options.redaction = try redaction(call)
         options.prunes = call.flag("prune")
         options.includesIgnored = call.flag("include-ignored")
@@ -60,6 +61,10 @@ enum MineCommand {
         case (false, false): return call.host.isCalledAsAIMemory ? .nothing : .conversations
         }
     }
+
+    fileprivate static func messagesMin(_ call: Invocation) -> Int {
+        call.integer("min-messages") ?? (call.host.isCalledAsAIMemory ? 3 : 1)
+    }
 }
 
 extension MineSummary {
@@ -76,13 +81,13 @@ extension MineSummary {
         let saysNotes = notes == conversations && !isLegacy && MemoryText.current.usesColor
         let unit = saysNotes ? "notes" : "conversations"
         var details = details(
-            messagesMin: call.count("min-messages"), isDryRun: call.flag("dry-run"), saysNotes: saysNotes)
+            messagesMin: MineCommand.messagesMin(call), isDryRun: call.flag("dry-run"), saysNotes: saysNotes)
         if call.flag("dry-run") {
             json = json.adding("dry_run", true).adding("filtered", .count(longEnough))
                 .adding("memories", .array(planned)).adding("would_import", .count(planned.count))
             lines = [
                 "Dry run — no memories will be stored", "", "Total \(unit) found: \(conversations)",
-                "After filter (>=\(call.count("min-messages")) messages): \(longEnough)", "Namespace: \(namespace)",
+                "After filter (>=\(MineCommand.messagesMin(call)) messages): \(longEnough)", "Namespace: \(namespace)",
                 "Tier: \(tier)", "",
             ]
             lines += planned.map {

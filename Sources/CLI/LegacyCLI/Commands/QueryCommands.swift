@@ -69,7 +69,7 @@ enum QueryCommands {
         let words = call.text("query")
         let rows = try await call.limited { wanted in
             let query =
-                conditions(call) + [
+                try conditions(call) + [
                     ("q", words), ("as_agent", call["as-agent"]), ("limit", "\(min(wanted, StoreClient.pageRowsMax))"),
                 ]
             return words.allSatisfy(\.isWhitespace) ? [] : try await store.get("/api/v1/search", query).rows("results")
@@ -93,9 +93,9 @@ enum QueryCommands {
         MemoryOutput.listed(rows.compactMap(MemoryRecord.init))
     }
 
-    private static func conditions(_ call: Invocation) -> [(String, String?)] {
+    private static func conditions(_ call: Invocation) throws -> [(String, String?)] {
         ["namespace", "tags", "since", "until"].map { ($0, call[$0]) } + [
-            ("tier", call.knownTier), ("agent_id", call.namedAgent),
+            ("tier", try call.knownTier()), ("agent_id", call.namedAgent),
         ]
     }
 

@@ -3,6 +3,7 @@ import ClusterTools
 import PersonalNode
 import Posix
 
+/// Says which store an agent's entry names.
 extension ServerEntry {
     /// Whether it names no store, so that its tools use the default connection.
     public var followsDefault: Bool {

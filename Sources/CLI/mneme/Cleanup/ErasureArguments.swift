@@ -35,6 +35,7 @@ struct ErasureArguments: ParsableArguments {
 
     func connect() async throws -> MemoryClient {
         var options = client.options(agentID: try CallerIdentity.agentID(flag: agentId))
+        options.followsV2 = true
         // An erasure scans the store for derived memories. A new attempt at the same node would only begin that again.
         options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds
         if client.timeout == ClientArguments.defaultTimeout { options.erasureScanMilliseconds = Int64(wait) * 1_000 }

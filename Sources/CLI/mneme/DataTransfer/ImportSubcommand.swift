@@ -21,8 +21,9 @@ struct ImportSubcommand: AsyncParsableCommand {
             into its metadata. By default, it goes to the project's namespace and replaces no memory.
 
             From a database, this imports memories, links with their validity, aliases, the archive and namespace \
-            standards. From an export, it imports all but subscriptions. If a different memory with the same id or title exists, \
-            the more recently changed one wins unless --on-conflict says otherwise, and a replaced memory is archived. \
+            standards. From an export, it imports all but subscriptions. If a different memory with the same id or \
+            title exists, the more recently changed one wins unless --on-conflict says otherwise, and a replaced \
+            memory is archived. \
             Repeating an import restores and names deleted and forgotten memories, but no erased one.
             """)
 

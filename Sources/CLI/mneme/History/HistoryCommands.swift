@@ -62,7 +62,7 @@ struct RevertSubcommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
-        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+        let cluster = try await client.editingClient(agentID: agentId)
         let page = try await cluster.keptHistory(id: id, before: nil, limit: 2)
         let isLive = page.state == "live"
         guard let target = to ?? page.document["previous_version"]?.integerValue else {

@@ -134,7 +134,7 @@ struct UndoCommand: AsyncParsableCommand {
         let current = step["current_version"]?.integerValue ?? 0
         let asOwner = step["as_owner"] == true
         if let version = step["version"]?.integerValue {
-            let result = try await cluster.revert(id: id, to: version, expectedVersion: current)
+            let result = try await cluster.revert(id: id, to: version, expectedVersion: current, isAlone: true)
             if case .queued = result { return (true, result.warning) }
             return (false, result.warning)
         }

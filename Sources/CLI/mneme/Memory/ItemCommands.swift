@@ -52,7 +52,7 @@ struct DeleteSubcommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
-        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+        let cluster = try await client.editingClient(agentID: agentId)
         // Resolve the full id first: the output shows it, and a retry must not match a different memory.
         guard let found = try await cluster.memory(id: id) else { try notFound() }
         let fullID = found.memory.id

@@ -35,7 +35,8 @@ struct SearchCommand: AsyncParsableCommand {
     func run() async throws {
         let query = words.joined(separator: " ")
         var filter = MemoryFilter(
-            namespace: namespace, tier: MemoryInput.knownTier(tier), limit: MemoryPage.probing(limit), since: since,
+            namespace: namespace, tier: try tier.map(MemoryInput.validTier), limit: MemoryPage.probing(limit),
+            since: since,
             until: until,
             tag: tags, agentID: agentId, asAgent: asAgent)
         filter.reachesSubtree = subtree
@@ -105,7 +106,8 @@ struct RecallCommand: AsyncParsableCommand {
     func run() async throws {
         let context = words.joined(separator: " ")
         var filter = MemoryFilter(
-            namespace: namespace, tier: tier, limit: limit, since: since, until: until, tag: tags, asAgent: asAgent)
+            namespace: namespace, tier: try tier.map(MemoryInput.validTier), limit: limit, since: since, until: until,
+            tag: tags, asAgent: asAgent)
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
         let isForPerson = MemoryText.current.usesColor && !client.json
@@ -113,6 +115,7 @@ struct RecallCommand: AsyncParsableCommand {
             ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
             quotes: snippet || isForPerson)
         manner.minScore = minScore
+        manner.includesSuperseded = true
         manner.addsLaterFacts = laterFacts ?? (ranking ?? "default" == "default")
         manner.utcOffsetMinutes = SystemText.utcOffsetMinutes()
         let page = try await client.memoryClient().recall(
@@ -164,7 +167,8 @@ struct ListCommand: AsyncParsableCommand {
 
     func run() async throws {
         var filter = MemoryFilter(
-            namespace: namespace, tier: MemoryInput.knownTier(tier), limit: MemoryPage.probing(limit), offset: offset,
+            namespace: namespace, tier: try tier.map(MemoryInput.validTier), limit: MemoryPage.probing(limit),
+            offset: offset,
             since: since,
             until: until, tag: tags, agentID: agentId)
         filter.reachesSubtree = subtree

@@ -14,12 +14,12 @@ struct StoreSubcommand: AsyncParsableCommand {
         abstract: "Store a memory with a title, tags or an expiry.",
         discussion: """
             mneme store "We deploy on Tuesdays"
-            mneme store -T "Deploy day" -c "We deploy on Tuesdays" --tier long --tags ops
+            mneme store -T "Deploy day" -c "We deploy on Tuesdays" --tags ops
             git log -1 | mneme store -T "Last commit" -c - -n my-project --json
 
-            Storing under an existing title in the same namespace replaces that memory. Without --title, the title is \
-            made from the text, so that different texts get different titles. A memory expires after 7 days unless it \
-            is recalled often or stored with --tier long.
+            Storing under an existing title in the same namespace gives that memory the text and the fields that you \
+            name, and leaves its others. Without --title, the title is made from the text, so that different texts get \
+            different titles.
             """)
 
     @Argument(
@@ -36,8 +36,8 @@ struct StoreSubcommand: AsyncParsableCommand {
 
     @Option(
         name: .shortAndLong,
-        help: "Tier, which sets the default TTL: short (6 hours), mid (7 days) or long (no expiry).")
-    var tier = "mid"
+        help: "Tier, which sets the default TTL: short (6 hours), mid (7 days) or long (no expiry). (default: long)")
+    var tier: String?
 
     @Option(name: .shortAndLong, help: "Namespace. (default: name of the git repository, else of the directory)")
     var namespace: String?
@@ -45,11 +45,11 @@ struct StoreSubcommand: AsyncParsableCommand {
     @Option(name: .long, help: "Comma-separated tags.")
     var tags: String?
 
-    @Option(name: .shortAndLong, help: "Priority, 1 to 10.")
-    var priority = 5
+    @Option(name: .shortAndLong, help: "Priority, 1 to 10. (default: 5)")
+    var priority: Int?
 
-    @Option(name: .long, help: "Confidence, 0 to 1.")
-    var confidence = 1.0
+    @Option(name: .long, help: "Confidence, 0 to 1. (default: 1)")
+    var confidence: Double?
 
     @Option(name: [.customShort("S"), .long], help: "Origin of the memory: user, claude, hook, api, cli and others.")
     var source = "cli"
@@ -97,14 +97,14 @@ struct StoreSubcommand: AsyncParsableCommand {
 
     func run() async throws {
         try UsageError.refuse(unquoted: words.dropFirst(content == nil ? 1 : 0), of: "store")
-        let tier = try MemoryInput.validTier(tier)
+        let tier = try tier.map(MemoryInput.validTier)
         let content = try Input.content(content ?? words.joined())
         let namespace = try await chosenNamespace()
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
-        let tagList = (tags ?? "").split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
+        let tagList = tags?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
         var request = StoreRequest(
             title: title ?? "", content: content, tier: tier, namespace: namespace,
-            tags: tagList.filter { !$0.isEmpty },
+            tags: tagList?.filter { !$0.isEmpty },
             priority: priority, confidence: confidence, source: source, expiresAt: expiresAt, ttlSeconds: ttlSecs,
             scope: scope, idempotencyKey: idempotencyKey)
         if title == nil { request.title = try await GeneratedTitle.make(for: content, in: namespace, cluster) }
@@ -118,7 +118,7 @@ struct StoreSubcommand: AsyncParsableCommand {
             }
         case .stored(let receipt):
             if client.json {
-                print(await Self.document(request, receipt, cluster).text)
+                print(await Self.document(receipt, cluster).text)
             } else {
                 MemoryOutput.stored(id: receipt.id, tier: receipt.tier, namespace: receipt.namespace)
                 for note in await notes(on: receipt, cluster) { Console.error("note: \(note)") }
@@ -167,27 +167,17 @@ struct StoreSubcommand: AsyncParsableCommand {
         return notes
     }
 
-    /// Returns the stored row. Fields that may have been merged with those of an existing memory of the same title show
-    /// the submitted values.
-    private static func document(
-        _ request: StoreRequest, _ receipt: StoreReceipt, _ cluster: MemoryClient
-    ) async -> JSONObject {
-        var fields = JSONObject()
+    /// Returns the stored row, or what the receipt says of it if the key may not read.
+    private static func document(_ receipt: StoreReceipt, _ cluster: MemoryClient) async -> JSONObject {
+        var fields = JSONObject([
+            ("id", .string(receipt.id)), ("namespace", .string(receipt.namespace)), ("tier", .string(receipt.tier)),
+            ("title", .string(receipt.title)),
+        ])
         do throws(ClientError) {
             if let stored = try await cluster.memory(id: receipt.id) { fields = stored.memory.fields }
         } catch {
-            // The write was acknowledged; only the row's timestamps are unknown.
             Console.error(block: "warning: stored, but the row could not be read back: \(error)")
         }
-        fields["id"] = .string(receipt.id)
-        fields["tier"] = .string(receipt.tier)
-        fields["namespace"] = .string(receipt.namespace)
-        fields["title"] = .string(request.title)
-        fields["content"] = .string(request.content)
-        fields["tags"] = .array((request.tags ?? []).map(JSONValue.string))
-        fields["priority"] = .integer(Int64(request.priority ?? 5))
-        fields["confidence"] = .double(request.confidence ?? 1)
-        fields["source"] = .string(request.source ?? "cli")
         if !receipt.potentialContradictions.isEmpty {
             fields["potential_contradictions"] = .array(receipt.potentialContradictions.map(JSONValue.string))
         }

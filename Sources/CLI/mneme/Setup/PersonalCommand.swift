@@ -158,4 +158,11 @@ extension ClientArguments {
     func memoryClient(agentID: String? = nil) async throws -> MemoryClient {
         MemoryClient(endpoints: try await memoryEndpoints(), options: options(agentID: agentID))
     }
+
+    /// Returns the client of a command that changes a memory. It also refuses a short prefix in its lookups.
+    func editingClient(agentID flag: String?) async throws -> MemoryClient {
+        var options = options(agentID: try CallerIdentity.agentID(flag: flag))
+        options.followsV2 = true
+        return MemoryClient(endpoints: try await memoryEndpoints(), options: options)
+    }
 }

@@ -56,7 +56,7 @@ struct ProjectCommand: ParsableCommand {
         }
 
         func run() async throws {
-            let move = ProjectMove(try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId)))
+            let move = ProjectMove(try await client.editingClient(agentID: agentId))
             let steps = try await move.plan(from: from, to: to, prefixes: ids)
             guard !steps.isEmpty else {
                 throw ToolError("\(from) has no memories; 'mneme namespaces' lists those that do")

@@ -109,7 +109,8 @@ enum OpenAPIDocument {
 
     private static let introduction = """
         A replicated memory store for AI agents. Any node can serve any request. `/api/v1` is the API of ai-memory \
-        v0.6.3. `x-mneme-roles` names the role that a key needs for an operation. Every request may carry the W3C \
+        v0.6.3, and follows the rules of `/api/v2` with the header `X-Mneme-Rules: v2`. \
+        `x-mneme-roles` names the role that a key needs for an operation. Every request may carry the W3C \
         headers `traceparent` and `tracestate`. In a fleet, `X-Mneme-Shard` confines a request to one shard, and \
         names the shard that served a response. Future versions may add fields to responses.
         """

@@ -26,7 +26,7 @@ enum CorrectionRoutes {
         switch result.value {
         case .done(let done):
             let body = JSONValue.object(done.memory.jsonObject).adding("warning", done.warning.map(JSONValue.string))
-                .adding("related", done.copies.isEmpty ? nil : .array(done.copies.map { .object($0.jsonObject) }))
+                .adding("related", done.copies.isEmpty ? nil : .array(done.copies.map(\.jsonWithVersion)))
             return result.response(201, body).tagged(version: done.memory.version)
         case .waitsForApproval(let pendingID, let id):
             return result.response(202, MemoryRoutes.pendingJSON(.store, pendingID, id))

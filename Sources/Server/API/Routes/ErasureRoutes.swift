@@ -52,7 +52,7 @@ enum ErasureRoutes {
         let fields = try RecordRoutes.fields(call, exempt: RecordRoutes.storedNames(call))
         try fields.refuseNull("key")
         try fields.allow(["space", "prefix", "key", "labels", "wait_ms", "more"])
-        var selection = try fields.selection()
+        var selection = try fields.removedSelection()
         let labels = try fields.flag("labels") ?? false
         if labels, try fields.text("key") != nil || !selection.isPrefix {
             throw fields.failure("labels", "needs a prefix and no key, because other records would keep the labels")

@@ -14,7 +14,11 @@ enum HistoryRoutes {
         Route(
             "POST", "/api/v2/memories/{id}/revert", .write, revert, id: "revertMemory", tag: .history,
             summary: "Give a memory the state of an earlier version", query: ["agent_id?": .text], headers: .ifMatch,
-            body: ["version": .count, "agent_id?": .text],
+            body: [
+                "version": .count, "agent_id?": .text,
+                "alone?": .flag.described(
+                    "Leave the texts that were forgotten with it in the archive, as an undo does."),
+            ],
             responses: [
                 200: .memory.adding(["version": .count, "warning?": Shapes.lostLinks]),
                 202: Shape.queuedAction.adding(["warning?": Shapes.lostLinks]),
@@ -65,7 +69,8 @@ enum HistoryRoutes {
         }
         let result = try await call.operations.revert(
             id: call.parameter, to: version,
-            expectedVersion: VersionCondition.ifMatch(call.request.headers).expectedVersion, call.claimant(fields))
+            expectedVersion: VersionCondition.ifMatch(call.request.headers).expectedVersion,
+            isAlone: fields.optionalBool("alone") ?? false, call.claimant(fields))
         let warning = result.value.warning.map(JSONValue.string)
         switch result.value.result {
         case .done(let memory):

@@ -90,7 +90,9 @@ enum MemoryRoutes {
         let fields = try call.body()
         var (input, agentID) = try createInput(fields)
         input.condition = try call.request.headers.existenceCondition()
-        let result = try await call.operations.store(input, call.caller(fields).claiming(agentID))
+        if call.caller.followsV2 { input.keepUnnamedFields(of: fields) }
+        let result = try await call.operations.store(
+            input, readsAuthor: call.caller.followsV2, call.caller(fields).claiming(agentID))
         let warning = call.ignoredFields(besides: Shapes.creation, in: [fields])
         switch result.value {
         case .waitsForApproval(let pendingID, _):
@@ -239,7 +241,7 @@ enum MemoryRoutes {
             writer.integer(quorum.got)
         }
         writer.key("tier")
-        writer.string(input.tier.name)
+        writer.string((stored.tier ?? input.tier).name)
         writer.key("title")
         writer.string(input.title)
         if let warning {
@@ -256,6 +258,23 @@ enum MemoryRoutes {
             "status": "pending",
         ]
         return body.adding("memory_id", memoryID.map { .string($0) })
+    }
+}
+
+extension CreateInput {
+    /// Makes a store leave the fields that its request does not name. A new memory is then permanent.
+    fileprivate mutating func keepUnnamedFields(of fields: BodyFields) {
+        let flags: KeyValuePairs<String, WriteIntent.Flags> = [
+            "tier": .keepsTier, "tags": .keepsTags, "priority": .keepsPriority, "confidence": .keepsConfidence,
+            "metadata": .keepsMetadata,
+        ]
+        var kept = WriteIntent.Flags(flags.filter { fields.present($0.key) == nil }.map(\.value))
+        // These sources are the defaults of clients.
+        if ["api", "cli"].contains(source) { kept.insert(.keepsSource) }
+        // A signature covers the tags.
+        if signature != nil { kept.remove(.keepsTags) }
+        if kept.contains(.keepsTier) { tier = .long }
+        keptFields = kept
     }
 }
 

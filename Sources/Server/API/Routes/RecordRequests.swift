@@ -36,7 +36,7 @@ extension RecordFields {
             action = .delete(space, key: key)
         case "delete_prefix":
             try allow(["op", "space", "prefix", "key_prefix"])
-            action = .deleteAll(try selection())
+            action = .deleteAll(try removedSelection())
         case "append":
             try allow(["op", "space"] + Self.contentNames)
             action = try .append(space(key: Self.appendedKey), content(&valueBytes))

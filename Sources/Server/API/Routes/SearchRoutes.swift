@@ -136,6 +136,8 @@ private enum Shapes {
         "rerank?": .flag.described("Whether to rerank the best candidates. The default depends on the node."),
         "snippet?": .flag.described("Include the best-matching passage of each memory."),
         "later_facts?": .flag.described("Show a short remembered fact with later ones that may have replaced it."),
+        "superseded?": .flag.described(
+            "If false, a corrected memory is left out, and only its correction is returned."),
         "all_shards?": .flag.described("In a fleet, ask every shard in reach instead of those that its index chooses."),
         "after?": .text.described("In a fleet, writes that the recall must see, as `SHARD:INDEX` with commas."),
         "utc_offset_minutes?": .integer.range(MemoryOperations.utcOffsetsMinutes)

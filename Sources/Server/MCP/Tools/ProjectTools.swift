@@ -43,7 +43,9 @@ enum ProjectTools {
         if call.name("replaces")?.isEmpty == false {
             return try await replace(call.requiredName("replaces"), in: project, pins: pins, call)
         }
-        switch try await call.operations.remember(text, in: project, source: "claude", pins: pins, call.caller).value {
+        var fact = RememberInput(text, in: project, source: "claude")
+        fact.pins = pins
+        switch try await call.operations.remember(fact, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let memory):
             let verb = memory.isNew ? "Remembered" : "Already remembered"
@@ -150,9 +152,7 @@ enum ProjectTools {
 
     private static let get = Tool("get", .reads, "Read the whole text of one memory.", [idArgument]) { call in
         let id = try call.requiredName("id")
-        let found = try await call.find(id)?.memory
-        try refuseShortPrefix(id, of: found?.id)
-        guard let memory = found else { throw CallFailure.memoryNotFound }
+        guard let memory = try await call.find(id)?.memory else { throw CallFailure.memoryNotFound }
         var heading = MemoryLines.heading(memory, project: nil, call)
         if let expiry = memory.expiresAt { heading += ", expires \(call.localDate(of: expiry))" }
         let current = try await call.operations.successor(of: memory, call.caller.afterBarrier)
@@ -175,7 +175,7 @@ enum ProjectTools {
         correction.tier = .long
         correction.source = "claude"
         if pins { correction.priority = RememberCommand.pinnedPriority }
-        if let old = try await target(id, call).subject {
+        if let old = try await call.operations.liveTarget(id, call.caller).subject {
             if let own = call.project, sharedParent(of: own) == old.namespace, namespace != old.namespace {
                 throw CallFailure(
                     "\(id) is shared with another project, which would see the new text; remember the new fact "
@@ -234,33 +234,14 @@ enum ProjectTools {
         "forget", .replaces, "Remove one memory. The user can undo this.", [idArgument]
     ) { call in
         let id = try call.requiredName("id")
-        let target = try await target(id, call)
+        let target = try await call.operations.liveTarget(id, call.caller)
         // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
-        switch try await call.operations.forget(target, call.caller).value {
-        case .waitsForApproval(let id, _): return waiting(for: id)
-        case .done(let wasFound): if !wasFound { throw CallFailure.memoryNotFound }
+        if case .waitsForApproval(let id, _) = try await call.operations.forget(target, call.caller).value {
+            return waiting(for: id)
         }
         return joined(
             ["Forgotten. The user can undo this with: " + ["mneme", "revert"].shellCommand(with: [id])],
             target.subject.flatMap { ShownMemory($0).path }.map(NotePath.adviceAfterRemoval))
-    }
-
-    /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an
-    /// arbitrary memory.
-    private static func refuseShortPrefix(_ id: String, of match: String?) throws(CallFailure) {
-        guard id.count >= MemoryLines.shortIDLength || match == id else {
-            throw CallFailure("memory not found; give the whole id that recall or list shows")
-        }
-    }
-
-    private static func target(_ id: String, _ call: ToolCall) async throws -> WriteTarget {
-        let target: WriteTarget
-        do { target = try await call.operations.liveTarget(id, call.caller) } catch {
-            if error.cause == .memoryNotFound { try refuseShortPrefix(id, of: nil) }
-            throw error
-        }
-        try refuseShortPrefix(id, of: target.match?.id ?? id)
-        return target
     }
 
     private static func namespace(of call: ToolCall) throws(CallFailure) -> String {

@@ -2,6 +2,7 @@ import NIOCore
 import SocketOwner
 import TextFormats
 
+/// Decides who may reach a node that has no keys or certificates.
 extension ServeFlags {
     var allowsPlainNodes: Bool { plainCallers == .nodes || plainCallers == .all }
 

@@ -43,6 +43,7 @@ private struct SentCaller: Codable {
     var expectedEpoch: UInt64?
     var leaseWait: LeaseWait?
     var hasKeptOutcome: Bool?
+    var followsV2: Bool?
 
     init(_ caller: Caller, _ credential: Credential) {
         self.credential = WireBytes(credential.bytes)
@@ -60,6 +61,7 @@ private struct SentCaller: Codable {
         expectedEpoch = caller.routing.expectedEpoch
         leaseWait = caller.routing.leaseWait
         hasKeptOutcome = caller.routing.hasKeptOutcome ? true : nil
+        followsV2 = caller.followsV2 ? true : nil
     }
 
     /// Returns the caller without its identity.
@@ -78,6 +80,7 @@ private struct SentCaller: Codable {
         caller.routing.expectedEpoch = expectedEpoch
         caller.routing.leaseWait = leaseWait
         caller.routing.hasKeptOutcome = hasKeptOutcome == true
+        caller.followsV2 = followsV2 == true
         return caller
     }
 }

@@ -240,7 +240,8 @@ extension FleetCoordinator {
         throw OperationError(
             .conflict(
                 "\(cause) an earlier release, so the former root could take writes that the fleet never sees; make "
-                    + "sure that its nodes never start again, then run `mneme fleet replace \(fleet.shardName.shellWord) URLS --force`"
+                    + "sure that its nodes never start again, then run "
+                    + "`mneme fleet replace \(fleet.shardName.shellWord) URLS --force`"
             ))
     }
 

@@ -55,7 +55,7 @@ extension MemoryOperations {
         let command = EraseCommand(id: try await erasedID(of: target, given: id, caller))
         // The search scans the store. For a series, `erasableIDs` does that once.
         let seeksCopies = !hasMore && caller.routing.confinedShard == nil
-        let copies = seeksCopies ? try await eraseIdenticalCopies(of: command.id, caller) : []
+        let copies = seeksCopies ? try await IdenticalCopies(operations: self).erase(of: command.id, caller) : []
         let parts = try await minedParts(command.id, caller)
         for part in parts { await recordErasure(ofPart: part, caller) }
         let silent = try await eraseCopies(of: command.id, caller)

@@ -60,9 +60,10 @@ extension MemoryOperations {
             }
         }
         if !found.ids.isEmpty { (found.derived, found.warning) = try await derivedIDs(from: found.ids, caller) }
-        let copies = try await identicalCopies(among: found.derived, of: found.ids, caller).filter {
-            !found.moved.contains($0)
-        }
+        let copies = try await IdenticalCopies(operations: self).find(among: found.derived, of: found.ids, caller)
+            .filter {
+                !found.moved.contains($0)
+            }
         // The copies come first, so that an interrupted series finds them again.
         found.ids = copies + found.ids
         found.copies = copies

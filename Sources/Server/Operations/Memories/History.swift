@@ -19,6 +19,7 @@ extension MemoryOperations {
             return (ids, ids.count == 1 ? try reader.history(of: ids[0], before: before, limit: limit) : nil)
         }
         let (ids, history) = found.value
+        try caller.checkPrefix(id, matching: ids)
         guard ids.count <= 1 else { throw Self.ambiguous(id, ids, at: found.stamp) }
         guard let history else {
             let text = "no version of memory \(id) is kept: it does not exist, or its history has ended or was erased"
@@ -29,10 +30,12 @@ extension MemoryOperations {
 
     /// Gives a memory the state of an earlier version, or queues that if a policy requires approval. A deleted or
     /// archived memory comes back under its id.
-    /// - Parameter expectedVersion: The required version of the memory or of its removal. Nil skips the check.
+    /// - Parameters:
+    ///   - expectedVersion: The required version of the memory or of its removal. Nil skips the check.
+    ///   - isAlone: Whether the other texts that were forgotten with it stay in the archive.
     /// - Returns: The result, and a warning that names the links which do not come back.
     public func revert(
-        id: String, to version: UInt64, expectedVersion: UInt64?, _ caller: Caller
+        id: String, to version: UInt64, expectedVersion: UInt64?, isAlone: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(result: Governed<Memory>, warning: String?)> {
         let target = try await target(id, in: .anyVersion, caller)
         var fullID = target.id
@@ -44,7 +47,9 @@ extension MemoryOperations {
         let command = RevertCommand(
             id: target.id, version: version, expectedVersion: expectedVersion,
             caller: try agentID(of: caller), pendingID: freshID(), at: now.text)
-        let committed = try await submit(.revert(command), caller, at: now)
+        var commandOptions = CommandOptions()
+        if isAlone { commandOptions.intent = WriteIntent(.restoresAlone) }
+        let committed = try await submit(.revert(command), caller, at: now, commandOptions: commandOptions)
         let result: Governed<Memory>
         var written: UInt64?
         switch committed.outcome {

@@ -25,20 +25,23 @@ struct TextHashesCall: ShardCall {
     }
 }
 
-extension MemoryOperations {
+/// Finds and erases the promoted copies that still have the text of their source.
+struct IdenticalCopies {
+    let operations: MemoryOperations
+
     /// Returns those of the derived memories on one shard that are identical copies of the sources on this one.
     /// - Parameter shard: Nil is this shard.
-    func identicalCopies(
+    func find(
         among derived: [String], of sources: [String], on shard: String? = nil, _ caller: Caller
     ) async throws(OperationError) -> [String] {
         guard !derived.isEmpty else { return [] }
-        let originals = try await TextHashesCall(ids: sources).run(on: self, as: caller.detached).values
+        let originals = try await TextHashesCall(ids: sources).run(on: operations, as: caller.detached).values
         let namespaces = Set(originals.map(\.namespace))
         let hashes = Set(originals.flatMap(\.hashes))
         let call = TextHashesCall(ids: derived)
         let found =
-            if let shard { try await ask(shard, call, as: .fleet) } else {
-                try await call.run(on: self, as: caller.detached)
+            if let shard { try await operations.ask(shard, call, as: .fleet) } else {
+                try await call.run(on: operations, as: caller.detached)
             }
         return found.filter { !namespaces.contains($0.value.namespace) && hashes.contains($0.value.hashes[0]) }.keys
             .sorted()
@@ -46,18 +49,18 @@ extension MemoryOperations {
 
     /// Erases the identical copies of a memory on every shard, and returns their ids. Call it while the memory has its
     /// text, so that a retry still finds them.
-    func eraseIdenticalCopies(of id: String, _ caller: Caller) async throws(OperationError) -> [String] {
-        let derived = try await derivedIDs(from: [id], caller).ids
+    func erase(of id: String, _ caller: Caller) async throws(OperationError) -> [String] {
+        let derived = try await operations.derivedIDs(from: [id], caller).ids
         var sender = caller.withoutIdempotency
         sender.routing = RequestRouting()
-        var erased = try await identicalCopies(among: derived, of: [id], caller)
-        for copy in erased { _ = try await erase(id: copy, waitMilliseconds: 0, hasMore: true, sender) }
-        for shard in service.fleet()?.otherShardNames ?? [] {
+        var erased = try await find(among: derived, of: [id], caller)
+        for copy in erased { _ = try await operations.erase(id: copy, waitMilliseconds: 0, hasMore: true, sender) }
+        for shard in operations.service.fleet()?.otherShardNames ?? [] {
             let copies: [String]
             // The erasure itself reports a shard that does not answer.
-            do { copies = try await identicalCopies(among: derived, of: [id], on: shard, caller) } catch { continue }
+            do { copies = try await find(among: derived, of: [id], on: shard, caller) } catch { continue }
             for copy in copies {
-                _ = try await ask(shard, EraseCopiesCall(id: copy, isHolder: true, titles: []), as: sender)
+                _ = try await operations.ask(shard, EraseCopiesCall(id: copy, isHolder: true, titles: []), as: sender)
             }
             erased += copies
         }

@@ -43,8 +43,19 @@ extension MemoryOperations {
     public func consolidate(
         ids: [String], title: String, summary: String, namespace: String?, tier: Tier?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<String> {
-        let namespace = namespace ?? CreateInput().namespace
+        let given = namespace
+        var namespace = given ?? CreateInput().namespace
         try check(Validation.consolidation(ids, title: title, summary: summary, namespace: namespace))
+        if given == nil, caller.followsV2 {
+            try await requireHolder(of: IDSearch(.live, ids), caller)
+            let found = try await query("namespaces", caller, needs: .write) { (reader, _) throws(StoreError) in
+                try reader.lastNamespaces(of: ids)
+            }.value
+            guard found.count <= 1 else {
+                throw .invalid("the memories are in \(found.joined(separator: ", ")); name the summary's namespace")
+            }
+            namespace = found.first ?? namespace
+        }
         try await requireHolder(of: IDSearch(.live, ids), writing: namespace, caller)
         let agentID = try agentID(of: caller)
         let now = now()
@@ -195,5 +206,14 @@ struct CollectCall: ShardCall {
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Int {
         try await operations.collectOwnExpired(isDryRun: isDryRun, caller).value.count
+    }
+}
+
+extension StoreReader {
+    /// Returns where memories are or last were, in order. A retry finds its sources in the archive.
+    fileprivate func lastNamespaces(of ids: [String]) throws(StoreError) -> [String] {
+        var namespaces = Set<String>()
+        for id in ids { if let namespace = try lastNamespace(of: id) { namespaces.insert(namespace) } }
+        return namespaces.sorted()
     }
 }

@@ -45,6 +45,8 @@ public struct CreateInput: Sendable {
     /// and keep the existing source.
     public var replacesRank = false
     public var signature: MemorySignature?
+    /// If set, a memory with the same title gets the fields as they are, except for those that these flags keep.
+    public var keptFields: WriteIntent.Flags?
 
     public init() {}
 

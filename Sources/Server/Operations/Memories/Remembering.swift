@@ -11,57 +11,99 @@ public struct Remembered: Sendable {
     public var warning: String?
 }
 
+/// A bare text to store.
+public struct RememberInput: Sendable {
+    public var text: String
+    public var namespace: String
+    public var source: String
+    /// Whether the memory gets the highest priority, so that lists begin with it.
+    public var pins = false
+    public var metadata: JSONValue = [:]
+    public var tags: [String] = []
+    public var ttlSeconds: Int64?
+    /// The date of a fact of the past. Only the same date gives the same memory.
+    public var statedAt: String?
+    /// Whether a text that has been corrected is left as it is, because the caller only repeats it.
+    public var skipsCorrected = false
+    /// Whether to search for similar memories. That needs the text's vectors, so the command carries them, and the
+    /// leader need not compute them again.
+    public var findsRelated = true
+
+    public init(_ text: String, in namespace: String, source: String) {
+        self.text = text
+        self.namespace = namespace
+        self.source = source
+    }
+
+    /// The fields of the memory, without its title.
+    fileprivate var creation: CreateInput {
+        var input = CreateInput()
+        input.content = MemoryOperations.withoutBlankEnds(text)
+        input.namespace = namespace
+        input.source = source
+        input.tier = .long
+        if pins { input.priority = RememberCommand.pinnedPriority }
+        input.metadata = metadata
+        input.tags = tags
+        input.ttlSeconds = ttlSeconds
+        return input
+    }
+
+    fileprivate var intent: WriteIntent? {
+        guard skipsCorrected || statedAt != nil else { return nil }
+        var intent = WriteIntent(skipsCorrected ? .skipsCorrected : [])
+        intent.statedAt = statedAt
+        return intent
+    }
+
+    fileprivate func dateProblem(at now: Int64) -> String? {
+        guard let statedAt else { return nil }
+        if ttlSeconds != nil { return "created_at excludes ttl_secs; set expires_at with an update" }
+        // A date alone is midnight in UTC, which is still to come where that day has begun.
+        let latest = Timestamp.adding(seconds: 86_400, to: now)
+        return Timestamp.parse(statedAt) ?? .max > latest ? "created_at must not be in the future" : nil
+    }
+}
+
 extension MemoryOperations {
     /// The cost of a list of current memories grows with its offset.
     private static let currentOffsetMax = 10_000
 
     /// Stores a text. It replaces no other text, and the same text, metadata and tags again give the same memory.
-    /// - Parameters:
-    ///   - pins: Whether the memory gets the highest priority, so that lists begin with it.
-    ///   - findsRelated: Whether to search for similar memories. That needs the text's vectors, so the command carries
-    ///     them, and the leader need not compute them again.
     public func remember(
-        _ text: String, in namespace: String, source: String, pins: Bool = false, metadata: JSONValue = [:],
-        tags: [String] = [], ttlSeconds: Int64? = nil, findsRelated: Bool = true, _ caller: Caller
+        _ fact: RememberInput, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Remembered>> {
-        var input = CreateInput()
-        input.content = Self.withoutBlankEnds(text)
-        try check(Validation.content(input.content) ?? Validation.metadata(metadata))
+        var input = fact.creation
+        let trimmed = input.content
+        try check(Validation.content(trimmed) ?? Validation.metadata(fact.metadata))
         try caller.authorize(.write)
-        try fleetView.requireWriter(of: [namespace], caller)
-        if pins { input.priority = RememberCommand.pinnedPriority }
-        input.metadata = metadata
-        input.tags = tags
-        input.ttlSeconds = ttlSeconds
-        input.content = try await storedSpelling(of: input, in: namespace, caller)
-        let isRespelled = input.content != Self.withoutBlankEnds(text)
+        try fleetView.requireWriter(of: [fact.namespace], caller)
+        input.content = try await storedSpelling(of: input, in: fact.namespace, orCorrected: fact.intent != nil, caller)
         input.deriveTitle()
-        input.namespace = namespace
-        input.source = source
-        input.tier = .long
         let agentID = try self.agentID(of: caller)
-        try check(input.validationError(at: self.now()))
-        if let named = metadata[MetadataKey.author], named != .string(agentID) {
+        try check(input.validationError(at: self.now()) ?? fact.dateProblem(at: self.now().nanoseconds))
+        if let named = fact.metadata[MetadataKey.author], named != .string(agentID) {
             throw .invalid("metadata.agent_id is reserved for the writer; send agent_id, or use another member")
         }
-        let findsRelated = findsRelated && caller.permissions.contains(.read)
+        let findsRelated = fact.findsRelated && caller.permissions.contains(.read)
         let embedded = findsRelated ? await embedBeforeWriting(input, caller) : nil
         let now = try await synchronizedNow()
         let store = input.command(
             id: freshID(), at: now, timeToLive: TimeToLive(), agentID: agentID, scope: nil, caller)
         var commandOptions = CommandOptions()
-        commandOptions.explicitExpiryIDs = input.hasExplicitExpiry && !isRespelled ? [store.id] : []
+        commandOptions.explicitExpiryIDs = input.hasExplicitExpiry && input.content == trimmed ? [store.id] : []
+        commandOptions.intent = fact.intent
         let command = RememberCommand(store: store, caller: agentID, pendingID: freshID())
+        let vectors = attachment(embedded, to: command.expectedText(statedAt: fact.statedAt))
         let committed = try await submit(
-            .remember(command), caller, at: now, vectors: attachment(embedded, to: command),
-            commandOptions: commandOptions)
+            .remember(command), caller, at: now, vectors: vectors, commandOptions: commandOptions)
         var memory: Remembered
         switch committed.outcome {
         case .stored(let id, _, let isNew): memory = Remembered(id: id, isNew: isNew)
         case .promoted(let id): memory = Remembered(id: id, isNew: false)
         default: return try pendingResult(committed, .store)
         }
-        var warnings = TextWarnings.all(for: text, storedAs: store.content, id: memory.id)
+        var warnings = TextWarnings.all(for: fact.text, storedAs: store.content, id: memory.id)
         if !memory.isNew, let expiry = store.expiresAt {
             warnings += await lifetimeWarnings(of: memory.id, requested: expiry, caller)
         }
@@ -72,9 +114,8 @@ extension MemoryOperations {
         return committed.with(.done(memory))
     }
 
-    private func attachment(_ embedded: EmbeddedPassages?, to command: RememberCommand) -> TextVectors? {
+    private func attachment(_ embedded: EmbeddedPassages?, to text: TextDigest) -> TextVectors? {
         guard let embedded else { return nil }
-        let text = command.expectedText
         return TextVectors(
             model: embedded.model, entries: embedded.vectors.map { .init(text: text, vector: VectorBytes.bytes($0)) })
     }
@@ -92,20 +133,19 @@ extension MemoryOperations {
         return wasLonger ? ["The text was already remembered, and now expires at \(expiry)."] : []
     }
 
-    /// Archives a memory, or queues that for approval.
-    /// - Returns: false if there is no such memory.
-    public func forget(_ target: WriteTarget, _ caller: Caller) async throws(OperationError) -> Stamped<Governed<Bool>>
-    {
+    /// Archives a memory with the texts that it has replaced, or queues that for approval.
+    /// - Returns: its whole id.
+    public func forget(
+        _ target: WriteTarget, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<String>> {
         var commandOptions = CommandOptions()
         commandOptions.variant = .archiving(reason: "forget")
         let now = now()
         let command = try governed(.delete(DeleteCommand(id: target.id)), by: agentID(of: caller), at: now)
         let committed = try await submit(command, caller, at: now, commandOptions: commandOptions)
-        switch committed.outcome {
-        case .archived(let ids, _): return committed.with(.done(!ids.isEmpty))
-        case .notFound: return committed.with(.done(false))
-        default: return try pendingResult(committed, .delete)
-        }
+        try target.checkOutcome(committed, expectedVersion: nil)
+        guard case .archived(let ids, _) = committed.outcome else { return try pendingResult(committed, .delete) }
+        return committed.with(.done(ids.first ?? target.id))
     }
 
     /// Trims a text, except for the indentation of the first of several lines, which may be part of code.
@@ -150,7 +190,6 @@ extension MemoryOperations {
         guard (0...Self.currentOffsetMax).contains(offset) else {
             throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
         }
-        caller.warnings?.add(of: filter)
         let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
         let reach = ShardReach(project: namespace, shared: shared)
         return try await read(within: reach, caller) { (caller) throws(OperationError) in

@@ -24,7 +24,6 @@ extension MemoryOperations {
         try check(requested.author.flatMap(Validation.agentID), of: "author")
         try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
-        caller.warnings?.add(of: requested.filter)
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
         return try await read(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
@@ -47,7 +46,6 @@ extension MemoryOperations {
         try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
         try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
-        caller.warnings?.add(of: requested.filter)
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
         return try await read(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
@@ -86,7 +84,6 @@ extension MemoryOperations {
         try caller.authorize(.read)
         if Validation.isBlank(requested.context) { throw .invalid("context is required") }
         try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
-        caller.warnings?.add(of: requested.filter)
         if requested.budgetTokens == 0 { throw .invalid("budget_tokens must be >= 1") }
         if requested.tags.count > Validation.tagsMax { throw .invalid("tags are limited to \(Validation.tagsMax)") }
         if requested.reach == .subtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }

@@ -2,10 +2,13 @@ import JSON
 
 /// Decides how commands and tools show a memory as text: its current text once, and whether it was corrected.
 ///
-/// A derived title repeats the text, and keeps the first text after an update. The console follows the same rule.
+/// A derived title repeats the text, or an earlier one if a peer or an earlier release has edited it.
+/// The console follows the same rule.
 public struct ShownMemory {
     /// The start of a note in which its heading and its front matter are expected.
     private static let headingCharactersMax = 400
+    /// Any other `role` is the caller's own data.
+    private static let chatRoles: Set = ["user", "assistant", "model", "tool", "function", "system", "developer"]
 
     /// The title for formats that have a column for it. An outdated derived title gives way to that of the current text,
     /// and a note has its present title.
@@ -13,6 +16,8 @@ public struct ShownMemory {
     public let hasDerivedTitle: Bool
     /// The file of a note.
     public let path: String?
+    /// Who said a remembered message of a chat.
+    private let speaker: String?
 
     public init(_ memory: Memory) {
         self.init(memory.title, content: memory.content, metadata: memory.metadataObject, in: memory.namespace)
@@ -28,9 +33,11 @@ public struct ShownMemory {
     private init(_ stored: String, content: String, metadata: JSONObject, in namespace: String) {
         let current = DerivedTitle(of: content)
         let isCurrent = current.matches(stored)
-        hasDerivedTitle = isCurrent || DerivedTitle.isRecorded(stored, in: metadata)
+        hasDerivedTitle = isCurrent || DerivedTitles.isRecorded(stored, in: metadata)
         let given = metadata[MetadataKey.minedTitle]?[DerivedTitle(of: stored).hash]?.stringValue ?? stored
         path = NotePath.of(metadata, in: namespace)
+        let role = metadata[MetadataKey.role]?.stringValue.flatMap { Self.chatRoles.contains($0) ? $0 : nil }
+        speaker = role.map { metadata["name"]?.stringValue?.nonBlank ?? $0 }
         title = hasDerivedTitle && !isCurrent && !content.isEmpty ? current.text : given
     }
 
@@ -45,9 +52,9 @@ public struct ShownMemory {
         time(created: memory.createdAt, updated: memory.updatedAt, metadata: memory.metadataObject)
     }
 
-    /// Returns the content or a part of it, after the path of a note, and after the title if that says something else.
+    /// Returns the content or a part of it, after its speaker or the path of a note, and a title that says something else.
     public func text(_ content: String) -> String {
-        guard let path else { return hasDerivedTitle ? content : "\(title): \(content)" }
+        guard let path else { return (hasDerivedTitle ? speaker : title).map { "\($0): \(content)" } ?? content }
         // The number only makes the title unique.
         let name = title.replacing(/\ \(\d+\)/, with: "")
         let isRepeated = content.prefix(Self.headingCharactersMax).contains(name) || path.hasSuffix(name + ".md")

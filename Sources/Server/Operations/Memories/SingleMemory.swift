@@ -20,6 +20,7 @@ extension MemoryOperations {
         var found = try await query("lookup", caller, isBrief: isBrief) { (reader, _) throws(StoreError) in
             try look(reader, isFirst: true)
         }
+        try caller.checkPrefix(id, matching: found.value.0.ids)
         if found.value.links == nil {
             found = try await read("links", caller, after: found.stamp) { (reader) throws(StoreError) in
                 try look(reader, isFirst: false)
@@ -34,13 +35,21 @@ extension MemoryOperations {
         id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Memory>> {
         try check(Validation.id(id) ?? input.validationError)
-        let target = try await target(id, writing: input.namespace, caller)
+        let lowestTier = caller.followsV2 && input.tier != .long ? input.tier : nil
+        let target = try await target(id, looksUp: lowestTier != nil, writing: input.namespace, caller)
+        if let lowestTier, let tier = target.subject?.tier, tier != lowestTier, tier != .short {
+            throw .invalid("an update does not lower the tier \(tier.name); set an expiry, or store the memory again")
+        }
         let now = try await synchronizedNow()
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
         var commandOptions = CommandOptions()
         if input.tier == .mid, let seconds = options.timeToLive.midSeconds {
             commandOptions.tierDefaultExpiry = Timestamp.text(
                 nanoseconds: Timestamp.adding(seconds: seconds, to: now.ttlStartNanoseconds))
+        }
+        if let content = input.content {
+            commandOptions.intent = WriteIntent()
+            commandOptions.intent?.derivedTitle = DerivedTitle(of: content).text
         }
         // v0.6.3 ignores an invalid agent id in an update.
         let agentID = caller.effectiveAgentID ?? IDGenerator.anonymous(options.random())
@@ -80,7 +89,11 @@ extension MemoryOperations {
         id: String, toNamespace: String? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<String>> {
         try check(Validation.id(id) ?? toNamespace.flatMap(Validation.namespace))
-        let target = try await target(id, writing: toNamespace, caller)
+        let checksCopy = caller.followsV2 && toNamespace != nil
+        let target = try await target(id, looksUp: checksCopy, writing: toNamespace, caller)
+        if checksCopy, let source = target.subject, let current = try await successor(of: source, caller.afterBarrier) {
+            throw OperationError(.conflict("memory \(source.id) has been corrected; copy \(current) instead"))
+        }
         let now = now()
         let promotion = PromoteCommand(
             id: target.id, at: now.text, toNamespace: toNamespace, cloneID: toNamespace == nil ? "" : freshID())

@@ -10,9 +10,12 @@ extension MemoryOperations {
     private static let fewCandidates = 4
 
     /// Returns the text as a current memory with the same details spells it, or else unchanged.
-    /// - Parameter id: A memory to ignore, whose spelling is being corrected.
+    /// - Parameters:
+    ///   - id: A memory to ignore, whose spelling is being corrected.
+    ///   - orCorrected: Whether a memory that is no longer current counts too.
     func storedSpelling(
-        of input: CreateInput, in namespace: String, except id: String? = nil, _ caller: Caller
+        of input: CreateInput, in namespace: String, except id: String? = nil, orCorrected: Bool = false,
+        _ caller: Caller
     ) async throws(OperationError) -> String {
         let text = input.content
         let details = FactDetails(metadata: input.metadata.objectValue ?? JSONObject(), tags: input.tags)
@@ -30,9 +33,13 @@ extension MemoryOperations {
             let key = Self.spellingKey(text)
             var spellings: [String] = []
             for memory in candidates
-            where memory.id != id && Self.spellingKey(memory.content) == key && FactDetails(memory) == details {
+            where memory.id != id && Self.spellingKey(memory.content) == key {
+                let own = FactDetails(memory)
+                guard own == details || (orCorrected && own.areOfOneFact(with: details)) else { continue }
                 guard DerivedTitle(of: memory.content).matches(memory.title) else { continue }
-                if try reader.successors(of: memory, now: now).isEmpty { spellings.append(memory.content) }
+                if try reader.successors(of: memory, now: now).isEmpty || orCorrected {
+                    spellings.append(memory.content)
+                }
             }
             return spellings.first { $0 == text } ?? spellings.first ?? text
         }.value

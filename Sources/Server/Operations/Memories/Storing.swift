@@ -38,6 +38,12 @@ extension MemoryOperations {
         commandOptions.explicitExpiryIDs = input.hasExplicitExpiry ? [command.id] : []
         commandOptions.replacesRank = input.replacesRank
         commandOptions.titleCondition = input.condition
+        if let kept = input.keptFields {
+            var intent = WriteIntent(kept.union(.setsFields))
+            intent.shortSeconds = options.timeToLive.shortSeconds
+            intent.midSeconds = options.timeToLive.midSeconds
+            commandOptions.intent = intent
+        }
         let committed = try await submit(command, by: agentID, commandOptions, caller, at: now)
         guard case .stored(let id, let version, let isNew) = committed.outcome else {
             return try pendingResult(committed, .store)

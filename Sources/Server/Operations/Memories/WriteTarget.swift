@@ -61,6 +61,7 @@ extension MemoryOperations {
         let found = try await matches(of: id, in: scope, caller)
         target.match = found.memory
         if found.ids == [id] { return target }
+        try caller.checkPrefix(id, matching: found.ids)
         let outcomeEnd = try await endOfStoredOutcome(caller)
         // Without a match, apply says why a version or an erasure is missing.
         if found.ids.isEmpty, scope == .live { target.failure = .notFound() }
@@ -114,15 +115,24 @@ extension WriteTarget.Scope {
     ) throws(StoreError) -> (ids: [String], memory: Memory?) {
         switch self {
         case .live:
-            switch try reader.lookup(id) {
-            case .found(let memory): return ([memory.id], memory)
-            case .ambiguous(let ids): return (ids, nil)
-            case .notFound: return ([], nil)
-            }
+            let found = try reader.lookup(id)
+            if case .found(let memory) = found { return (found.ids, memory) }
+            return (found.ids, nil)
         case .anyVersion: return (try reader.knownIDs(withPrefix: id), nil)
         case .erasable:
             let ids = try reader.knownIDs(withPrefix: id) + reader.erasedOrRequestIDs(withPrefix: id)
             return (ids.contains(id) ? [id] : Set(ids.filter(IDGenerator.isFullID)).sorted(), nil)
+        }
+    }
+}
+
+extension MemoryLookup {
+    /// The ids that an id or a prefix matches.
+    var ids: [String] {
+        switch self {
+        case .found(let memory): [memory.id]
+        case .ambiguous(let ids): ids
+        case .notFound: []
         }
     }
 }

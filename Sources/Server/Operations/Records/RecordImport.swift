@@ -56,7 +56,9 @@ private struct RecordReview: Sendable {
         let coverage = try AuditCoverage(reader)
         for (record, root) in zip(records, try reader.erasedRoots(of: records)) {
             // A record that loses its conflict still enters the log, so any differing one counts.
-            guard root != nil || (mayLackErasures && coverage.mayLackErasure(of: record)), try reader.lacks(record, at: now) else {
+            guard root != nil || (mayLackErasures && coverage.mayLackErasure(of: record)),
+                try reader.lacks(record, at: now)
+            else {
                 others.append(record)
                 continue
             }

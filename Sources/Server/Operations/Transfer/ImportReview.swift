@@ -13,6 +13,8 @@ private struct Findings: Sendable {
     var titles: [String: String] = [:]
     /// For each memory that the file has forgotten and that is live here, whether both have the same text.
     var keptLive: [String: Bool] = [:]
+    /// For each row without an id of its own, the memory that had its title before an edit.
+    var editedIDs: [String: String] = [:]
 
     subscript(id: String) -> ImportVerdict { verdicts[id] ?? .accepted }
 }
@@ -56,6 +58,9 @@ extension MemoryOperations {
         batch.reviewTitles(found)
         batch.warnOfForgottenRows(found)
         if skipsRemoved { batch.leaveOutRemovedRows(found) } else { batch.warnOfRemovedRows(found) }
+        for (index, row) in batch.rows.memories.enumerated() {
+            batch.rows.memories[index].memory.id = found.editedIDs[row.memory.id] ?? row.memory.id
+        }
         return batch
     }
 
@@ -88,6 +93,10 @@ extension MemoryOperations {
             var found = Findings()
             var judge = try ImportJudge(batch, rule: rule, permit: caller.permit, reader, now: now)
             for id in ids { found.verdicts[id] = try judge.verdict(on: id, requestNamespace: requestNamespaces[id]) }
+            for row in memories where batch.generatedIDs.contains(row.id) {
+                guard caller.permit?.denialReason(for: .write, in: row.namespace) == nil else { continue }
+                found.editedIDs[row.id] = try reader.id(ofEdited: row, now: now)
+            }
             for row in memories where row.hasUntrimmedTitle {
                 found.titles[row.id] = try reader.memory(id: row.id)?.title
             }

@@ -120,7 +120,7 @@ extension Validation {
     public static func importedMemory(_ memory: Memory, allowsAnySource: Bool = false) -> String? {
         if let reason = id(memory.id) { return reason }
         if let reason = title(memory.title) { return reason }
-        if let reason = content(memory.content) { return reason }
+        if let reason = allowsAnySource ? storedContent(memory.content) : content(memory.content) { return reason }
         if let reason = namespace(memory.namespace) { return reason }
         if allowsAnySource {
             if memory.source.utf8.count > sourceBytesMax || hasControl(memory.source) {

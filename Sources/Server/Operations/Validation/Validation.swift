@@ -42,12 +42,17 @@ public enum Validation {
 
     /// Returns an error message if the content is empty, too large or contains a forbidden control character.
     public static func content(_ content: String) -> String? {
+        storedContent(content) ?? CombiningMarks.problem(inText: content, named: "content")
+    }
+
+    /// The same for a text that a store has. Earlier releases had no limit on its combining marks.
+    static func storedContent(_ content: String) -> String? {
         if isBlank(content) { return "content cannot be empty" }
         if content.utf8.count > contentBytesMax { return "content exceeds max size of \(contentBytesMax) bytes" }
         if let found = WrittenText.controlCharacter(in: content) {
             return "content contains invalid characters: \(found)"
         }
-        return CombiningMarks.problem(inText: content, named: "content")
+        return nil
     }
 
     /// Returns an error message if the namespace is empty, too long or malformed.

@@ -30,13 +30,16 @@ extension ApplyContext {
     func archive(_ command: ArchiveCommand) throws(StoreError) -> Outcome {
         var archived: [String] = []
         var missing: [String] = []
+        var replaced = Set<String>()
         // Stop at the size limit (`RemovalStep`). The proposer sends the ids that the outcome omits in another command.
         for id in command.ids where !isStepFull {
             guard let existing = try visibleMemory(id: id) else {
-                missing.append(id)
+                if replaced.contains(id) { archived.append(id) } else { missing.append(id) }
                 continue
             }
-            if !entry.options.isDryRun { try archive(existing, reason: command.reason, at: command.at, as: .archived) }
+            if !entry.options.isDryRun {
+                try replaced.formUnion(forget(existing, reason: command.reason, at: command.at))
+            }
             countRemoval(of: existing.memory)
             archived.append(id)
         }

@@ -85,6 +85,12 @@ extension ApplyContext {
         let tagsMax = meta.has(.policyEnforcement) ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
         guard memory.tags.count <= tagsMax else { return .refused(.tooManyTags, detail: "\(tagsMax)") }
         let inherited = try inheritedLinks(of: sources.map(\.memory), by: command)
+        // A summary in another namespace cannot keep a text outdated.
+        for source in sources where !source.memory.namespace.hasSameBytes(as: command.namespace) {
+            for text in try replacedTexts(of: source.memory) where !command.ids.contains(text.memory.id) {
+                try archive(text, reason: "forget", at: command.at, as: .archived)
+            }
+        }
         for source in sources {
             // Federation peers receive a deletion, as they do from ai-memory v0.6.3. The local archive keeps the source
             // recoverable.

@@ -109,20 +109,28 @@ extension ApplyContext {
         return store
     }
 
-    func store(_ correction: StoreCommand, superseding id: String) throws(StoreError) -> Outcome {
+    func store(_ sent: StoreCommand, superseding id: String) throws(StoreError) -> Outcome {
+        let copies = try currentCopies(of: id, at: sent.at)
+        var correction = sent
+        if copies.contains(where: { $0.priority == RememberCommand.pinnedPriority }) {
+            correction.priority = RememberCommand.pinnedPriority
+        }
         let outcome =
             if let merged = try merge(correction, superseding: id) { merged } else {
                 try storeAndNotify(withFindableTitle(correction), caller: callerName)
             }
         guard case .stored(let newID, _, let isNew) = outcome else { return outcome }
+        let targets = [id] + copies.map(\.id).filter { !$0.hasSameBytes(as: newID) }
         if meta.has(.revertTakesBackLinks), !isNew, let reused = try memory(id: newID)?.memory,
             reused.version == version
         {
-            try link(written: reused, superseding: id)
+            for target in targets { try link(written: reused, superseding: target) }
             return .updated(reused)
         }
-        let key = LinkKey(sourceID: newID, targetID: id, relation: SuccessorChains.relation)
-        _ = try link(LinkCommand(key: key, at: correction.at))
+        for target in targets {
+            let key = LinkKey(sourceID: newID, targetID: target, relation: SuccessorChains.relation)
+            _ = try link(LinkCommand(key: key, at: correction.at))
+        }
         return try memory(id: newID).map { .updated($0.memory) } ?? outcome
     }
 
@@ -148,6 +156,10 @@ extension ApplyContext {
         else { return nil }
         var metadata = known.metadataObject
         for member in sent.members where member.key != MetadataKey.author {
+            // The new text was said on its own occasion.
+            if meta.has(.correctionReachesCopies), MetadataKey.namesOccasion(member.key), metadata[member.key] != nil {
+                continue
+            }
             guard metadata[member.key] ?? member.value == member.value else { return nil }
             metadata[member.key] = member.value
         }

@@ -132,6 +132,7 @@ extension ApplyContext {
         if !isFromPeer, let refusal = try reauthorize(pending: queued, token: row.token()) { return refusal }
         entry.options.revertedVersion = isFromPeer ? nil : requestOptions.revertedVersion
         entry.options.variant = requestOptions.variant
+        entry.options.intent = requestOptions.intent
         entry.options.replacesRank = requestOptions.replacesRank
         entry.options.tierDefaultExpiry = Self.shifted(
             requestOptions.tierDefaultExpiry, from: queued.at, to: command.at)

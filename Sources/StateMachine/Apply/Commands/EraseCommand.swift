@@ -24,8 +24,10 @@ extension Database {
         if try heldRemoval(of: id) == .erased { return true }
         let last = try row(
             "SELECT kind = ?2 OR detail IS ?3 FROM changes WHERE id = ?1 AND kind <> ?4 ORDER BY number DESC LIMIT 1",
-            [.text(id), .count(Int(ChangeKind.erased.rawValue)), .text(Change.wasErased),
-             .count(Int(ChangeKind.movedOut.rawValue))]
+            [
+                .text(id), .count(Int(ChangeKind.erased.rawValue)), .text(Change.wasErased),
+                .count(Int(ChangeKind.movedOut.rawValue)),
+            ]
         ) { $0.int64(0) == 1 }
         if let last { return last }
         return try row("SELECT 1 FROM erasures WHERE id = ?1", [.text(id)]) { _ in true } ?? false

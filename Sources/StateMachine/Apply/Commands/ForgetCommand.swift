@@ -53,7 +53,7 @@ extension ApplyContext {
                     tags.isSubset(of: memory.tags.map { Array(ComposedText.of($0).utf8) })
                 else { continue }
                 if try isProtectedStandard(memory), memory.metadataObject[MetadataKey.governance] != nil { continue }
-                if needsAuthorization, let refusal = try evaluate(bulkRemoving: memory, by: callerName).refusal {
+                if needsAuthorization, let refusal = try evaluate(forgetting: memory, by: callerName).refusal {
                     return refusal
                 }
                 targets.append(number)
@@ -77,9 +77,7 @@ extension ApplyContext {
             guard let row = try memory(row: number) else { continue }
             cursor.row = number
             countRemoval(of: row.memory)
-            try drop(
-                row, archives: command.archives, reason: "forget", at: command.at,
-                as: command.archives ? .archived : .deleted)
+            try forget(row, archives: command.archives, reason: "forget", at: command.at)
         }
         guard let pageEnd else { return .counted(targets.count) }
         cursor.row = pageEnd

@@ -138,11 +138,11 @@ extension ApplyContext {
                 guard let old = try visibleMemory(id: id)?.memory else { return nil }
                 return (try evaluate(superseding: old), old.namespace, old)
             }
-            return (try evaluate(store, in: store.namespace, by: callerName), store.namespace, nil)
+            return (try evaluate(completed(store), in: store.namespace, by: callerName), store.namespace, nil)
         case .delete(let delete):
             guard let memory = try visibleMemory(id: delete.id)?.memory else { return nil }
             if entry.options.variant?.archiveReason != nil {
-                return (try evaluate(bulkRemoving: memory, by: callerName), memory.namespace, memory)
+                return (try evaluate(forgetting: memory, by: callerName), memory.namespace, memory)
             }
             return (try evaluate(removing: memory, by: callerName), memory.namespace, memory)
         case .promote(let promote):
@@ -160,14 +160,14 @@ extension ApplyContext {
         switch action {
         case .store(let command):
             if let id = entry.options.variant?.correctedID { return try store(command, superseding: id) }
-            guard isReverting else { return try storeAndNotify(command, caller: caller) }
+            guard isReverting else { return try storeAndNotify(completed(command), caller: caller) }
             let outcome = try recreate(command)
             if case .stored = outcome { try takeBackLinks(of: command.id, at: command.at) }
             return outcome
         case .delete(let command):
             guard let reason = entry.options.variant?.archiveReason else { return try delete(command) }
             guard let row = try memory(id: command.id) else { return .notFound }
-            try archive(row, reason: reason, at: Timestamp.text(nanoseconds: entry.time), as: .archived)
+            try forget(row, reason: reason, at: Timestamp.text(nanoseconds: entry.time))
             return .archived(ids: [command.id], missing: [])
         case .promote(let command):
             return try promote(command)

@@ -31,7 +31,12 @@ extension ApplyContext {
         var report = ImportReport()
         var rows = command.rows
         try removeErasedRows(&rows, &report)
+        let arriving = Set(rows.memories.map(\.memory.id))
         for imported in rows.memories where try allows(imported: imported.memory, &report) {
+            if try bringsBackCorrectedText(imported.memory, arriving: arriving) {
+                report.skip(imported.memory, "it was corrected here, and then forgotten")
+                continue
+            }
             try merge(attributed(imported.memory, at: rows.at), command.rule, at: rows.at, &report)
         }
         var extras = extras
@@ -49,6 +54,16 @@ extension ApplyContext {
         return .merged(result)
     }
 
+    private func bringsBackCorrectedText(_ row: Memory, arriving: Set<String>) throws(StoreError) -> Bool {
+        guard meta.has(.importKeepsCorrections), try [isArchived(row.id), hasTombstone(row.id)].contains(true),
+            try memory(id: row.id) == nil
+        else { return false }
+        var stored = row
+        stored.namespace = try storedSpelling(row.namespace)
+        return try wouldLackCorrection(stored, arriving: arriving)
+    }
+
+    /// Merges a row into the memory with its title, or else with its id, which may have been renamed since the export.
     private func merge(
         _ memory: Memory, _ rule: ConflictRule, at: String, _ report: inout ImportReport
     ) throws(StoreError) {
@@ -61,14 +76,15 @@ extension ApplyContext {
         {
             sameTitle = nil
         }
-        var found = sameTitle
-        // The memory may have been renamed locally since the export.
-        if found == nil { found = try self.memory(id: memory.id) }
+        let found: MemoryRow? = if let sameTitle { sameTitle } else { try self.memory(id: memory.id) }
         guard let row = found else { return try add(memory, rule, at: at, &report) }
         let existing = row.memory
         if !existing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = existing.id }
         var merged = merge(StoreCommand(memory), into: existing)
-        if meta.has(.importSetsRank), entry.options.replacesRank { merged.setRank(of: given, over: existing, rule) }
+        if meta.has(.importSetsRank), entry.options.replacesRank {
+            let mayLower = existing.id.hasSameBytes(as: memory.id) || !meta.has(.importLowersOwnRank)
+            merged.setRank(of: given, over: existing, mayLower ? rule : .skip)
+        }
         if sameTitle == nil {
             merged.namespace = memory.namespace
             merged.title = memory.title
@@ -138,8 +154,15 @@ extension ApplyContext {
             // later.
             fresh.updatedAt = later(at, than: fresh.updatedAt)
         }
+        var corrections: [LinkKey] = []
+        if meta.has(.importKeepsCorrections), try hasTombstone(fresh.id) {
+            corrections = try self.corrections(deletedWith: fresh)
+        }
         try revive(fresh.id, evenIfNotDeleted: rule != .skip)
         try insert(fresh)
+        for key in corrections where try self.memory(id: key.sourceID) != nil {
+            _ = try linkIfAbsent(ImportedLink(key: key, createdAt: at, validFrom: at), at: at)
+        }
         try detachArchivedText(from: fresh)
         try restoreLinks(of: fresh.id, at: at)
         report.counts.created += 1

@@ -38,8 +38,19 @@ public struct RememberCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         context.entry.caller = caller
         if let reason = context.denialReason(forWritingIn: store.namespace) { return .denied(reason: reason) }
-        let (known, freeTitle) = try context.lookUp(textAndDetailsOf: store)
-        if let known { return try renew(known, in: context) }
+        let date = context.entry.options.intent?.statedAt
+        let (known, freeTitle) =
+            if let date { try context.lookUp(store, statedAt: date) } else {
+                try context.lookUp(textAndDetailsOf: store)
+            }
+        if let known {
+            // A renewal would date the fact today.
+            guard date != nil, store.priority != Self.pinnedPriority else { return try renew(known, in: context) }
+            return .stored(id: known.id, version: known.version, created: false)
+        }
+        if context.intends(.skipsCorrected), let corrected = try context.correctedCopy(of: store) {
+            return .stored(id: corrected.id, version: corrected.version, created: false)
+        }
         guard let freeTitle else { return .idTaken(id: store.id) }
         var titled = store
         titled.title = freeTitle

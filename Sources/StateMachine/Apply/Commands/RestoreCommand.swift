@@ -39,21 +39,35 @@ extension ApplyContext {
     /// Restores the memory, to the long tier without an expiry unless this is a revert. If it was a namespace's standard
     /// (its instructions and policy), it does not become that again.
     func restore(_ command: RestoreCommand) throws(StoreError) -> Outcome {
-        guard var memory = try archivedRow(command.id)?.memory else { return .notFound }
+        guard let archived = try archivedRow(command.id) else { return .notFound }
+        let others = try texts(forgottenWith: archived)
+        let isExplicit = !entry.options.explicitExpiryIDs.isEmpty
+        let outcome = try restore(archived.memory, at: command.at, isExpiryExplicit: isExplicit)
+        guard case .promoted = outcome else { return outcome }
+        // A text whose title is in use again stays in the archive.
+        for other in others where try refusal(ofRestoring: other, asPermanent: !isReverting) == nil {
+            let isExplicit = try hasExplicitExpiry(id: other.id, expiry: other.expiresAt)
+            _ = try restore(other, at: command.at, isExpiryExplicit: isExplicit)
+        }
+        return outcome
+    }
+
+    private func restore(_ archived: Memory, at: String, isExpiryExplicit: Bool) throws(StoreError) -> Outcome {
+        var memory = archived
         if try self.memory(id: memory.id) != nil { return .refused(.stillThere, detail: memory.id) }
-        try freeTitle(memory.namespace, memory.title, at: command.at)
+        try freeTitle(memory.namespace, memory.title, at: at)
         if let owner = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
             return .titleTaken(title: memory.title, namespace: memory.namespace, ownerID: owner.id)
         }
         if !isReverting { memory.tier = .long }
-        memory.expiresAt = isReverting ? memory.renewedExpiry(at: command.at) : nil
-        memory.updatedAt = later(command.at, than: memory.updatedAt)
+        memory.expiresAt = isReverting ? memory.renewedExpiry(at: at) : nil
+        memory.updatedAt = later(at, than: memory.updatedAt)
         memory.version = version
         try revive(memory.id)
         try insert(memory, as: .restored)
-        if isReverting, !entry.options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
+        if isReverting, isExpiryExplicit { try recordExplicitExpiry(memory) }
         try remove(.archive, key: [.text(memory.id)])
-        try restoreLinks(of: memory.id, at: command.at)
+        try restoreLinks(of: memory.id, at: at)
         return .promoted(id: memory.id)
     }
 }

@@ -118,7 +118,7 @@ extension ApplyContext {
         var update = UpdateCommand(
             id: live.id, content: old.content, tags: old.tags, priority: old.priority, confidence: old.confidence,
             metadata: old.metadata, at: command.at, expectedVersion: command.expectedVersion)
-        if !old.title.hasSameBytes(as: live.title) { update.title = old.title }
+        if !old.title.hasSameBytes(as: live.title) { update.title = try title(revertingTo: old, at: command.at) }
         if !old.namespace.hasSameBytes(as: live.namespace) { update.namespace = old.namespace }
         if isReverting {
             guard try !keepsLifetime(live, over: old, at: command.at) else { return update }

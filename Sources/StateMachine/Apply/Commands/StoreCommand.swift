@@ -125,7 +125,11 @@ extension ApplyContext {
         }
         if let held { return try store(command, over: held, isCopy: isCopy) }
         guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
-        let memory = command.memory(version: version)
+        var memory = command.memory(version: version)
+        if let date = entry.options.intent?.statedAt {
+            memory.createdAt = date
+            memory.updatedAt = date
+        }
         // A revert stores a deleted memory under its own id.
         if meta.has(.history) { try revive(memory.id) }
         try insert(memory)
@@ -140,6 +144,11 @@ extension ApplyContext {
             merged.priority = command.priority
             merged.confidence = command.confidence
             merged.source = existing.memory.source
+        }
+        if intends(.setsFields) {
+            merged.priority = command.priority
+            merged.confidence = command.confidence
+            if try lowersTier(command, of: existing.memory) { merged.tier = command.tier }
         }
         let setsExpiry = entry.options.hasExplicitExpiry(of: command.id)
         if isCopy {

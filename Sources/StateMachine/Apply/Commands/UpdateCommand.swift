@@ -149,6 +149,7 @@ extension ApplyContext {
             updated.metadata =
                 meta.has(.changeStream) ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
         }
+        try deriveTitle(of: &updated, over: existing.memory, by: command)
         if meta.has(.policyEnforcement) {
             updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: entry.caller)
         }

@@ -40,3 +40,14 @@ extension Database {
         return EarlierVersions(id: memory.id, times: times)
     }
 }
+
+extension ApplyContext {
+    /// Archives a text that a peer's row replaces, unless its writer knew it.
+    /// - Parameter known: The times of that writer's versions, or nil if it sent none.
+    func archive(_ shown: Memory, unlessAmong known: [Int64]?, of incoming: Memory, at: String) throws(StoreError) {
+        guard let known, incoming.isNewer(than: shown), !incoming.content.hasSameBytes(as: shown.content),
+            !known.contains(Timestamp.parse(shown.updatedAt) ?? .min)
+        else { return }
+        try saveToArchive(shown, reason: ArchiveInfo.replacedReason, at: at)
+    }
+}

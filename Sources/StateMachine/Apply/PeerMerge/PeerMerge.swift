@@ -74,7 +74,7 @@ struct PeerMerge {
         case .ignore: break
         case .insert: try insert(incoming)
         case .update(let live):
-            try archiveIfUnknown(live.memory, toWriterOf: incoming)
+            try context.archive(live.memory, unlessAmong: senderVersions[incoming.id], of: incoming, at: command.at)
             try update(live, with: incoming)
         case .refresh(let live):
             try write(PushMerge.refreshed(live.memory, by: incoming.withoutPastExpiry(at: command.at)), over: live)
@@ -111,13 +111,6 @@ struct PeerMerge {
         try context.insertReplacingArchived(memory)
         try context.restoreLinks(of: incoming.id, at: command.at)
         report.changed += 1
-    }
-
-    private func archiveIfUnknown(_ shown: Memory, toWriterOf incoming: Memory) throws(StoreError) {
-        guard let known = senderVersions[incoming.id], incoming.isNewer(than: shown),
-            !incoming.content.hasSameBytes(as: shown.content), !known.contains(Timestamp.parse(shown.updatedAt) ?? .min)
-        else { return }
-        try context.saveToArchive(shown, reason: ArchiveInfo.replacedReason, at: command.at)
     }
 
     private mutating func update(_ live: MemoryRow, with incoming: Memory) throws(StoreError) {

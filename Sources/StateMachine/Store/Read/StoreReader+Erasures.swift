@@ -78,6 +78,12 @@ extension StoreReader {
         return versions
     }
 
+    /// Returns the id of the memory that was first stored under a row's title, if that title is free since an edit.
+    public func id(ofEdited row: Memory, now: String) throws(StoreError) -> String? {
+        guard let id = try database.id(firstTitled: row.title, in: storedSpelling(row.namespace)) else { return nil }
+        return try memory(overwrittenBy: row.title, in: row.namespace, now: now) == nil ? id : nil
+    }
+
     /// Returns the namespace of a memory's last version, or nil if this store has no text of it.
     public func lastNamespace(of id: String) throws(StoreError) -> String? {
         if let last = try history(of: id, before: nil, limit: 1)?.versions.first { return last.memory.namespace }

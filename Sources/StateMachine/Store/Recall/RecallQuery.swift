@@ -27,7 +27,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
-        case wantsLaterFacts, isPrompt, isMemoryText, isModelEnglish, isModelCentred, shared
+        case wantsLaterFacts, isPrompt, isMemoryText, isModelEnglish, isModelCentred, shared, omitsSuperseded
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -77,6 +77,8 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var wantsPassages = false
     /// Whether a remembered fact comes with the later ones that may have replaced it.
     public var wantsLaterFacts: Bool?
+    /// Whether only current texts are returned. A correction still takes the place of the text that matched.
+    public var omitsSuperseded: Bool?
     /// Whether `context` is a user's prompt and not a question, which changes how relevance is rated.
     public var isPrompt: Bool?
     /// Whether `context` is the text of a memory. It is then embedded as one, and only words and meaning are compared.

@@ -49,7 +49,10 @@ extension RecallResult {
     /// - Parameter ranked: The matches, best first.
     public init(selecting ranked: [RecallHit], successors: [String: RecallHit], for query: RecallQuery) {
         var placed = Self.placing(successors, in: ranked)
-        if !query.isForReranking { placed = Self.placingLaterFacts(in: placed) }
+        if !query.isForReranking {
+            placed = Self.placingLaterFacts(in: placed)
+            if query.omitsSuperseded == true { placed.removeAll { $0.supersededBy != nil } }
+        }
         self.init(taking: placed, for: query)
         if !hits.isEmpty, hits.allSatisfy({ $0.precedesHit == true }) {
             self = RecallResult(taking: placed.keepingBest(within: 0), for: query)

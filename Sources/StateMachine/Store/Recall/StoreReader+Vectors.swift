@@ -22,7 +22,7 @@ extension StoreReader {
         }
         guard let memory = try memoryIfPresent(row: row) else { return nil }
         let passages = Passages(title: memory.title, content: memory.content)
-        let isDerived = DerivedTitle.isRecorded(memory.title, in: memory.metadataObject)
+        let isDerived = DerivedTitles.isRecorded(memory.title, in: memory.metadataObject)
         return EmbeddedRow(
             row: row, id: memory.id, wholeText: EmbeddedText.of(title: memory.title, content: memory.content),
             texts: isDerived ? passages.textsWithoutFirstTitle : passages.embeddedTexts)

@@ -23,7 +23,7 @@ from ._errors import (
 )
 from ._leases import Lease, LeaseStatus
 from ._local import stop
-from ._memories import History, Memory, Remembered, RememberedList, Stored, Version
+from ._memories import Corrected, History, Memory, Remembered, RememberedList, Stored, Version
 from ._records import (
     Append,
     AsyncRecords,
@@ -47,9 +47,9 @@ __version__ = "0.8.0"
 
 __all__ = [
     "Append", "ApprovalPending", "AsyncClient", "AsyncRecords", "AsyncWatch", "Change", "Check", "Client", "Conflict",
-    "Delete", "DeletePrefix", "Erasure", "Error", "Find", "Get", "History", "InvalidRequest", "Lease", "LeaseLost",
-    "LeaseStatus", "LeaseTaken", "Memory", "NamespaceErasure", "NotFound", "OutcomeUnknown", "Page", "PermissionDenied",
-    "Pop", "PositionGone", "Put", "RateLimited", "Record", "Records", "Refused", "Remembered", "RememberedList",
-    "Space", "StartFailed", "Step", "StepResult", "Stored", "Target", "Unavailable", "Version", "Watch", "client_for",
-    "connect", "connect_async", "open", "open_async", "stop", "temporary",
+    "Corrected", "Delete", "DeletePrefix", "Erasure", "Error", "Find", "Get", "History", "InvalidRequest", "Lease",
+    "LeaseLost", "LeaseStatus", "LeaseTaken", "Memory", "NamespaceErasure", "NotFound", "OutcomeUnknown", "Page",
+    "PermissionDenied", "Pop", "PositionGone", "Put", "RateLimited", "Record", "Records", "Refused", "Remembered",
+    "RememberedList", "Space", "StartFailed", "Step", "StepResult", "Stored", "Target", "Unavailable", "Version",
+    "Watch", "client_for", "connect", "connect_async", "open", "open_async", "stop", "temporary",
 ]  # fmt: skip

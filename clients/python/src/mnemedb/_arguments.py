@@ -11,7 +11,7 @@ from ._errors import InvalidRequest
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_NEVER_EMPTY = {"agent_id", "id", "namespace", "tier"}
+_NEVER_EMPTY = {"agent_id", "id", "namespace", "tag", "tier"}
 
 
 class WrongType(InvalidRequest, TypeError):
@@ -24,7 +24,7 @@ class _Omitted:
 
 
 OMITTED: Any = _Omitted()
-"""The default of a condition for which None is an error, because the call would then remove more."""
+"""The default of a condition for which None is an error, because the call would then select more."""
 
 
 def _kinds(annotation: Any) -> tuple[type, ...]:
@@ -55,6 +55,8 @@ def check(function: Callable[..., Any], arguments: Iterable[tuple[str, Any]]) ->
     parameters = _parameters(function)
     for name, value in arguments:
         kinds = parameters.get(name, (object,))
+        if value is OMITTED:
+            continue
         if type(value) not in kinds and not any(_fits(value, kind) for kind in kinds):
             wanted = " or ".join(dict.fromkeys(kind.__name__ for kind in kinds if kind is not NoneType))
             found = "None" if value is None else type(value).__name__

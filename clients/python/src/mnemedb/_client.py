@@ -7,7 +7,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import replace
 from typing import Any, Concatenate, Literal, ParamSpec, TypeVar
 
-from ._arguments import check, checked
+from ._arguments import OMITTED, check, checked
 from ._credentials import Credentials
 from ._endpoints import FilePath, parse_endpoints
 from ._io import Blocking, blocking, finish
@@ -68,9 +68,9 @@ class AsyncClient(Memories):
         return AsyncClient(replace(self._session, **options))
 
     @checked
-    def watch(self, namespace: str | None = None, *, after: str | None = None) -> AsyncWatch:
+    def watch(self, namespace: str = OMITTED, *, after: str | None = None) -> AsyncWatch:
         """Follows the changes in a namespace, in `NAME/**`, or everywhere, from a position or from now."""
-        return AsyncWatch(self._session, namespace, after)
+        return AsyncWatch(self._session, None if namespace is OMITTED else namespace, after)
 
     @checked
     def lease(self, name: str, *, ttl_secs: int = 15, wait_secs: int = 0) -> AbstractAsyncContextManager[Lease]:
@@ -136,7 +136,7 @@ class Client(Blocking[AsyncClient]):
             self._inner.with_options(timeout=timeout, agent_id=agent_id, consistency=consistency, if_lease=if_lease)
         )
 
-    def watch(self, namespace: str | None = None, *, after: str | None = None) -> Watch:
+    def watch(self, namespace: str = OMITTED, *, after: str | None = None) -> Watch:
         """Follows the changes in a namespace, in `NAME/**`, or everywhere, from a position or from this call."""
         return Watch(finish(self._inner.watch(namespace, after=after).__aenter__()))
 

@@ -5,15 +5,14 @@ import json
 import logging
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
+from dataclasses import fields as fields_of
 from datetime import date, datetime
 from typing import Any, Literal
 
 from ._arguments import OMITTED, checked
-from ._dated import import_fact
 from ._erasure import NamespaceErasure, erase_subtree
-from ._errors import Conflict, Error, InvalidRequest, NotFound, OutcomeUnknown, reporting
+from ._errors import Error, InvalidRequest, NotFound, OutcomeUnknown, reporting
 from ._messages import read_message
 from ._session import Reply, Session, several_writes
 from ._values import (
@@ -37,8 +36,6 @@ Tags = str | Iterable[str]
 Time = date | str
 Filter = Mapping[str, Any] | str
 
-_ID_LENGTH = 36
-_PREFIX_LENGTH_MIN = 6
 _RECALL_LIMIT_MAX = 50
 _LIST_LIMIT_MAX = 1000
 _AUTHOR_IS_RESERVED = (
@@ -72,7 +69,7 @@ class Memory(Result):
     score: float | None = None
     """Set by `recall`."""
     superseded_by: str | None = None
-    """Set by `recall` if the memory has been corrected: the id of the current one."""
+    """Set by `get`, `list` and `recall` if the memory has been corrected: the id of the current one."""
     relevance: float | None = None
     """Set by `recall` with `min_score`: how closely the memory is related to the query, from 0 to 1."""
     followed_by: str | None = None
@@ -109,6 +106,19 @@ class Remembered(Result):
     """Similar current memories. If the text replaces one, `correct` that with the same text."""
     warning: str | None = field(default=None, compare=False)
     """Set if the text looks like a credential."""
+
+
+@dataclass(frozen=True, repr=False, eq=False)
+class Corrected(Memory):
+    """A stored correction. It equals the same memory from any other call."""
+
+    related: list[Memory] = field(default_factory=list)
+    """Close copies of the old text that are still current. If one is outdated too, `correct` it alike."""
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Memory) and all(
+            getattr(self, it.name) == getattr(other, it.name) for it in fields_of(Memory)
+        )
 
 
 class RememberedList(list[Remembered]):
@@ -173,11 +183,19 @@ def _versioned(reply: Reply) -> Memory:
     return _memory(reply.body, reply.version)
 
 
-def _found(reply: Reply, filter: Filter | None) -> Iterable[Memory]:
+def _found(reply: Reply, request: Mapping[str, Any]) -> list[Memory]:
     """Returns the memories of a response. Without the confirmation of a filter, they may be another user's."""
-    if filter and not reply.body.get("filtered"):
+    if request.get("filter") and not reply.body.get("filtered"):
         raise Error("the node did not confirm the filter; upgrade it")
-    return map(_memory, reply.body["memories"])
+    current = reply.body.get("superseded_by", {})
+    return [_memory({"superseded_by": current.get(row["id"]), **row}) for row in reply.body["memories"]]
+
+
+def _selection(**conditions: Any) -> dict[str, Any]:
+    """Returns the conditions that were given. None is not among them, since `checked` has refused it."""
+    if conditions.get("tags") == []:
+        raise InvalidRequest("tags must not be empty; omit them to select every memory", 400)
+    return {name: value for name, value in conditions.items() if value is not OMITTED}
 
 
 def _conditions(if_version: int | None, if_absent: bool = False) -> dict[str, str]:
@@ -215,19 +233,6 @@ class Memories:
 
     _session: Session
 
-    async def _id(self, id: str, *, may_be_removed: bool = False) -> str:
-        """Returns an id as a segment. A node takes one character for a prefix, so a short id must be a whole one."""
-        if len(id.strip()) >= _PREFIX_LENGTH_MIN:
-            return segment(id)
-        path = f"/api/v2/memories/{segment(id)}/history" if may_be_removed else f"/api/v1/memories/{segment(id)}"
-        # An ambiguous prefix is an invalid request.
-        with suppress(InvalidRequest):
-            if (await self._session.read(path)).body["id"] == id:
-                return segment(id)
-        raise InvalidRequest(
-            f"{id!r} is too short: a prefix of an id needs at least {_PREFIX_LENGTH_MIN} characters", 400
-        )
-
     async def _other_author(self, metadata: Mapping[str, Any] | None) -> str | None:
         """Returns an `agent_id` that is not the caller's. One of no author is refused, as data that would be lost."""
         author = _author(metadata)
@@ -256,18 +261,24 @@ class Memories:
 
         The latest call sets the lifetime: `ttl_secs` from now, or else no expiry. `remember_many` takes a list.
         `related=False` skips the search for similar memories, so that the call does not wait for the model.
-        `created_at` dates a fact of the past. Only the same date gives the same memory, and `related` is then empty.
+        `created_at` dates a fact of the past. Only the same date gives the same memory.
         """
+        options = given(ttl_secs=whole(ttl_secs), related=None if related else False, created_at=time_text(created_at))
+        return await self._remember(content, namespace, metadata, text_list(tags), options, idempotency_key)
+
+    async def _remember(
+        self,
+        content: str,
+        namespace: str | None,
+        metadata: Mapping[str, Any] | None,
+        tags: builtins.list[str] | None,
+        options: Mapping[str, Any],
+        key: str | None,
+    ) -> Remembered:
         author = await self._other_author(metadata)
         own = {name: value for name, value in (metadata or {}).items() if name != "agent_id"}
-        body = _fields(
-            content=content, namespace=namespace, metadata=own or None, tags=text_list(tags) or None,
-            ttl_secs=whole(ttl_secs), related=None if related else False,
-        )  # fmt: skip
-        if created_at is not None:
-            _warn_if_dropped(author, {})
-            return Remembered(*await import_fact(self._session, body, created_at))
-        fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
+        body = _fields(content=content, namespace=namespace, metadata=own or None, tags=tags or None, **options)
+        fields = (await self._session.write("POST", "/api/v2/remember", body, key)).body
         _warn_if_dropped(author, fields)
         similar = _Related()
         similar.extend(map(_memory, fields["related"]))
@@ -287,21 +298,20 @@ class Memories:
     ) -> RememberedList:
         """Remembers texts or chat messages in order, each as one memory. A message's role and name become metadata.
 
-        Tool calls and reasoning are left out, and `skipped` lists the items that have nothing else. After an error the
-        earlier items stay stored, and its `completed` has their results. Repeating the call doubles none.
+        System messages, tool calls and reasoning are left out, and `skipped` lists the items that have nothing else.
+        After an error the earlier items stay stored, and its `completed` has their results. Repeating the call doubles
+        none, and stores no text again that has been corrected.
         """
         messages = [read_message(item, number) for number, item in enumerate(items)]
         tags = text_list(tags)
+        options = given(ttl_secs=whole(ttl_secs), related=None if related else False, unless_corrected=True)
         results = RememberedList()
         results.skipped = [number for number, message in enumerate(messages) if not message]
         total = len(messages) - len(results.skipped)
         with reporting(results, f"of {total} texts"), several_writes(idempotency_key) as keys:
             for text, speaker in filter(None, messages):
-                result = await self.remember(
-                    text, namespace=namespace, metadata={**speaker, **(metadata or {})}, tags=tags, ttl_secs=ttl_secs,
-                    related=related, idempotency_key=next(keys),
-                )  # fmt: skip
-                results.append(result)
+                details = {**speaker, **(metadata or {})}
+                results.append(await self._remember(text, namespace, details, tags, options, next(keys)))
         return results
 
     @checked
@@ -313,20 +323,17 @@ class Memories:
         namespace: str | None = None,
         tags: Tags | None = None,
         metadata: Mapping[str, Any] | None = None,
-        tier: Tier | None = "long",
+        tier: Tier | None = None,
         priority: int | None = None,
         confidence: float | None = None,
         ttl_secs: int | None = None,
         if_version: int | None = None,
         if_absent: bool = False,
-        patch: bool = False,
         idempotency_key: str | None = None,
     ) -> Stored:
-        """Stores a memory, or updates the one with this title in the namespace.
+        """Stores a memory. If one has this title in the namespace, it gets the given fields and keeps the others.
 
-        By default a new memory never expires. An update without `ttl_secs` keeps an expiry that was set earlier.
-        It replaces the tags and the metadata, also if none are given, and only raises the priority, confidence and
-        tier. With `patch`, the given fields change, as in `update`, and the others and the tier stay.
+        By default a new memory never expires.
         """
         author = await self._other_author(metadata)
         body = _fields(
@@ -334,38 +341,19 @@ class Memories:
             priority=priority, confidence=confidence, ttl_secs=whole(ttl_secs),
         )  # fmt: skip
         conditions = _conditions(if_version, if_absent)
-        if patch and not if_absent:
-            reply = await self._patch(body, if_version, idempotency_key)
-        else:
-            reply = await self._session.write("POST", "/api/v1/memories", body, idempotency_key, **conditions)
+        reply = await self._session.write("POST", "/api/v1/memories", body, idempotency_key, **conditions)
         _warn_if_dropped(author, reply.body)
         return Stored(reply.body["id"], reply.body["namespace"], reply.body["title"], reply.version)
-
-    async def _patch(self, body: dict[str, Any], if_version: int | None, key: str | None) -> Reply:
-        """Creates a memory, or updates the one that the conflict names."""
-        if if_version is not None or "ttl_secs" in body:
-            raise InvalidRequest("patch takes neither if_version nor ttl_secs; use update() for those", 400)
-        with several_writes(key) as keys:
-            try:
-                return await self._session.write(
-                    "POST", "/api/v1/memories", body, next(keys), **_conditions(None, if_absent=True)
-                )
-            except Conflict as conflict:
-                if "current" not in conflict.details:
-                    raise
-                path = f"/api/v1/memories/{segment(conflict.details['current']['id'])}"
-            change = {name: value for name, value in body.items() if name not in ("title", "namespace", "tier")}
-            return await self._session.write("PUT", path, change, next(keys))
 
     @checked
     async def recall(
         self,
         query: str,
         *,
-        namespace: str | None = None,
+        namespace: str = OMITTED,
         subtree: bool = False,
-        filter: Filter | None = None,
-        tags: Tags | None = None,
+        filter: Filter = OMITTED,
+        tags: Tags = OMITTED,
         since: Time | None = None,
         until: Time | None = None,
         limit: int = 10,
@@ -374,10 +362,12 @@ class Memories:
         min_score: float | None = None,
         later_facts: bool = False,
         snippet: bool = False,
+        superseded: bool = False,
         partial: bool | None = None,
     ) -> Page[Memory]:
-        """Returns the memories that best match a query, best first. `filter` tests their metadata.
+        """Returns the current memories that best match a query, best first. `filter` tests their metadata.
 
+        A query for a corrected text finds its correction. `superseded` returns the corrected one too.
         `min_score` omits memories with a lower `relevance`. 0.33 suits the default model.
         `later_facts` shows a short remembered fact with the later ones that may have replaced it.
         `snippet` adds each memory's best passage, which also replaces a text that does not fit `budget_tokens`.
@@ -389,13 +379,14 @@ class Memories:
             raise ValueError(f"recall returns at most {_RECALL_LIMIT_MAX} memories; lower limit, or use list()")
         offset = datetime.now().astimezone().utcoffset()
         body = _fields(
-            context=query, namespace=namespace, subtree=subtree or None, filter=filter, tags=text_list(tags),
+            **_selection(namespace=namespace, filter=filter, tags=tags if tags is OMITTED else text_list(tags)),
+            context=query, subtree=subtree or None, superseded=superseded,
             since=time_text(since), until=time_text(until, is_end=True), limit=limit, budget_tokens=budget_tokens,
             utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
             later_facts=later_facts or None, snippet=snippet or None, partial=partial, touch=touch, versions=True,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
-        page = Page(_found(reply, filter), reply.position, hint=reply.body.get("hint"))
+        page = Page(_found(reply, body), reply.position, hint=reply.body.get("hint"))
         page.missing_shards = reply.body.get("missing_shards", [])
         if page.missing_shards and not partial:
             shards = ", ".join(page.missing_shards)
@@ -412,33 +403,37 @@ class Memories:
         tags: Tags | None = None,
         metadata: Mapping[str, Any] | None = None,
         idempotency_key: str | None = None,
-    ) -> Memory:
-        """Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one."""
+    ) -> Corrected:
+        """Stores and returns a memory that supersedes another, and the copies of its text from other occasions."""
         body = _fields(content=content, title=title, tags=text_list(tags), metadata=metadata)
         author = await self._other_author(metadata)
-        path = f"/api/v2/memories/{await self._id(id)}/correct"
+        path = f"/api/v2/memories/{segment(id)}/correct"
         reply = await self._session.write("POST", path, body, idempotency_key)
         _warn_if_dropped(author, reply.body)
-        return _versioned(reply)
+        similar = _Related()
+        similar.extend(map(_memory, reply.body.get("related", ())))
+        return Corrected(**vars(_versioned(reply)), related=similar)
 
     @checked
     async def get(self, id: str) -> Memory | None:
         """Returns a memory by its id or a unique prefix of at least 6 characters, or None if there is none."""
         try:
-            return _versioned(await self._session.read(f"/api/v1/memories/{await self._id(id)}"))
+            reply = await self._session.read(f"/api/v1/memories/{segment(id)}", successors=True)
         except NotFound:
             return None
+        current = (reply.body.get("successors") or [None])[-1]
+        return _memory({**reply.body, "superseded_by": current}, reply.version)
 
     @checked
     async def list(
         self,
         *,
-        namespace: str | None = None,
+        namespace: str = OMITTED,
         subtree: bool = False,
-        filter: Filter | None = None,
-        tag: str | None = None,
+        filter: Filter = OMITTED,
+        tag: str = OMITTED,
         tier: Tier | None = None,
-        agent_id: str | None = None,
+        agent_id: str = OMITTED,
         since: Time | None = None,
         until: Time | None = None,
         limit: int | None = None,
@@ -449,15 +444,16 @@ class Memories:
 
         In a fleet, `partial` leaves out the shards that do not answer, and names them in `missing_shards`.
         """
+        selection = _selection(namespace=namespace, filter=filter, tags=tag, agent_id=agent_id)
         page: Page[Memory] = Page(cursor=cursor)
         while limit is None or len(page) != limit:
             reply = await self._session.read(
-                "/api/v1/memories", namespace=namespace, subtree=subtree or None, filter=filter, tags=tag, tier=tier,
-                agent_id=agent_id, since=time_text(since), until=time_text(until, is_end=True), versions=True,
+                "/api/v1/memories", **selection, subtree=subtree or None, tier=tier,
+                since=time_text(since), until=time_text(until, is_end=True), versions=True, successors=True,
                 limit=_LIST_LIMIT_MAX if limit is None else min(limit - len(page), _LIST_LIMIT_MAX),
                 partial=partial or None, cursor=page.cursor or "",
             )  # fmt: skip
-            page += _found(reply, filter)
+            page += _found(reply, selection)
             page.position, page.hint = page.position or reply.position, reply.body.get("hint")
             page.missing_shards = sorted({*page.missing_shards, *reply.body.get("missing_shards", ())})
             page.cursor = reply.body["next"]
@@ -472,13 +468,13 @@ class Memories:
     async def count(
         self,
         *,
-        namespace: str | None = None,
+        namespace: str = OMITTED,
         subtree: bool = False,
-        filter: Filter | None = None,
-        tag: str | None = None,
+        filter: Filter = OMITTED,
+        tag: str = OMITTED,
     ) -> int:
         """Returns how many memories `list` would return. Beyond 10,000 it has to read them."""
-        query = given(namespace=namespace, subtree=subtree or None, filter=filter, tags=tag)
+        query = _selection(namespace=namespace, filter=filter, tags=tag) | given(subtree=subtree or None)
         body = (await self._session.read("/api/v1/memories", total=True, limit=1, **query)).body
         if body.get("total_is_exact"):
             return int(body["total"])
@@ -514,23 +510,22 @@ class Memories:
             priority=priority, confidence=confidence, expires_at=time_text(expires_at),
         )  # fmt: skip
         author = await self._other_author(metadata)
-        path = f"/api/v1/memories/{await self._id(id)}"
+        path = f"/api/v1/memories/{segment(id)}"
         reply = await self._session.write("PUT", path, body, idempotency_key, **_conditions(if_version))
         _warn_if_dropped(author, reply.body)
         return _versioned(reply)
 
     @checked
     async def forget(self, id: str, *, idempotency_key: str | None = None) -> bool:
-        """Moves a memory to the archive, from which `revert` brings it back. Returns whether it existed."""
-        # The archive takes only whole ids. When the call is repeated, only the history still knows the prefix.
-        if len(id) < _ID_LENGTH:
-            memory = await self.get(id)
-            with suppress(NotFound):
-                id = memory.id if memory else (await self.history(id)).id
-        return bool(await self._archive([id], idempotency_key))
+        """Archives a memory with the texts that it replaced, and returns whether it existed. `revert` undoes that."""
+        try:
+            await self._session.write("POST", f"/api/v2/memories/{segment(id)}/forget", {}, idempotency_key)
+        except NotFound:
+            return False
+        return True
 
-    async def _archive(self, ids: builtins.list[str], key: str | None) -> builtins.list[str]:
-        reply = await self._session.write("POST", "/api/v1/archive", {"ids": ids, "reason": "forget"}, key)
+    async def _archive(self, ids: builtins.list[str]) -> builtins.list[str]:
+        reply = await self._session.write("POST", "/api/v1/archive", {"ids": ids, "reason": "forget"}, None)
         return builtins.list(reply.body["archived"])
 
     @checked
@@ -547,8 +542,7 @@ class Memories:
         It needs at least one condition, and none may be None or empty. It is not atomic, so repeat it after an error,
         whose `completed` has the ids so far.
         """
-        conditions: dict[str, Any] = {"namespace": namespace, "filter": filter, "tag": tag}
-        conditions = {name: value for name, value in conditions.items() if value is not OMITTED}
+        conditions = _selection(namespace=namespace, filter=filter, tag=tag)
         if not conditions or _has_empty_part(filter) or (tag is not OMITTED and not tag.strip()):
             raise InvalidRequest("forget_all() needs a namespace, a filter or a tag, and none may be empty", 400)
         if "**" in conditions.get("namespace", "").split("/"):
@@ -564,7 +558,7 @@ class Memories:
                     by_namespace[memory.namespace].append(memory.id)
                 for ids in by_namespace.values():
                     try:
-                        forgotten += await self._archive(ids, None)
+                        forgotten += await self._archive(ids)
                     except OutcomeUnknown as error:
                         raise OutcomeUnknown("more memories may have been forgotten; repeat the call") from error
                 if not (cursor := page.cursor):
@@ -573,7 +567,7 @@ class Memories:
     @checked
     async def erase(self, id: str, *, idempotency_key: str | None = None) -> Erasure:
         """Removes a live, archived or deleted memory and its history from the files of all nodes, for good."""
-        path = f"/api/v2/memories/{await self._id(id, may_be_removed=True)}/erase"
+        path = f"/api/v2/memories/{segment(id)}/erase"
         return parse_erasure((await self._session.write("POST", path, {}, idempotency_key)).body)
 
     @checked
@@ -589,7 +583,7 @@ class Memories:
     async def delete(self, id: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> bool:
         """Deletes a memory without archiving it. Returns whether it existed."""
         try:
-            path = f"/api/v1/memories/{await self._id(id)}"
+            path = f"/api/v1/memories/{segment(id)}"
             await self._session.write("DELETE", path, None, idempotency_key, **_conditions(if_version))
         except NotFound:
             return False
@@ -598,7 +592,7 @@ class Memories:
     @checked
     async def history(self, id: str) -> History:
         """Returns the versions of a live, archived or deleted memory."""
-        path, before, versions = f"/api/v2/memories/{await self._id(id, may_be_removed=True)}/history", None, []
+        path, before, versions = f"/api/v2/memories/{segment(id)}/history", None, []
         while True:
             page = (await self._session.read(path, before=before)).body
             for row in page["versions"]:
@@ -612,5 +606,5 @@ class Memories:
         self, id: str, version: int, *, if_version: int | None = None, idempotency_key: str | None = None
     ) -> Memory:
         """Gives a memory the state of an earlier version, even if it was forgotten or deleted, and returns it."""
-        path, body = f"/api/v2/memories/{await self._id(id, may_be_removed=True)}/revert", {"version": version}
+        path, body = f"/api/v2/memories/{segment(id)}/revert", {"version": version}
         return _versioned(await self._session.write("POST", path, body, idempotency_key, **_conditions(if_version)))

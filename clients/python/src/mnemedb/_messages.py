@@ -69,6 +69,8 @@ def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
     if isinstance(item, str) and item.strip():
         return item, {}
     role = _field(item, "role") or _ROLES.get(str(_field(item, "type", "kind")))
+    if role in ("system", "developer"):
+        return None
     if role and isinstance(item, Mapping) and item.keys() == {"type", "data"}:
         # This is how LangChain saves a message.
         item = item["data"]

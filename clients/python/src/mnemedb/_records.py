@@ -3,7 +3,6 @@
 import base64
 import dataclasses
 import functools
-import logging
 import struct
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
@@ -107,9 +106,9 @@ class DeletePrefix:
     space: Labels | None = None
     _: KW_ONLY
     prefix: Labels | None = None
-    key_prefix: str | None = None
-    allow_empty: bool | None = None
-    """True permits `prefix=[]` for all spaces, and `key_prefix=""` for all keys. None permits the latter, and warns."""
+    key_prefix: str = OMITTED
+    allow_empty: bool = False
+    """Permits `prefix=[]` for all spaces, and `key_prefix=""` for all keys."""
 
 
 @dataclass(frozen=True)
@@ -230,11 +229,8 @@ def _step(step: Step) -> dict[str, Any]:
     allow_empty = fields.pop("allow_empty", None)
     if not allow_empty and fields.get("prefix") == []:
         raise InvalidRequest("an empty prefix matches all spaces; to delete from them, pass allow_empty=True", 400)
-    if not allow_empty and fields.get("key_prefix") == "":
-        message = "an empty key_prefix deletes all keys; if that is intended, pass allow_empty=True"
-        if allow_empty is not None:
-            raise InvalidRequest(message, 400)
-        logging.getLogger("mnemedb").warning(message)
+    if allow_empty and fields.get("key_prefix") == "":
+        del fields["key_prefix"]
     return {"op": _OPERATIONS[type(step)], **fields}
 
 

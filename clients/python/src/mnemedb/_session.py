@@ -269,7 +269,7 @@ class Session:
         return await self._interpret(call, response, body, deadline)
 
     def _request(self, call: Call, content: bytes | None) -> Request:
-        headers = dict(call.headers)
+        headers = {"X-Mneme-Rules": "v2", **call.headers}
         if content is not None:
             headers["Content-Type"] = "application/json"
         if self.agent_id:

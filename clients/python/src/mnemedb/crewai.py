@@ -75,7 +75,7 @@ def _filter(categories: list[str] | None, metadata: dict[str, Any] | None) -> di
     require(list | tuple | Set | None, categories=categories)
     require(Mapping | None, metadata_filter=metadata)
     parts: list[dict[str, Any]] = [
-        {"metadata": {name: {"$eq": wanted}}} for name, wanted in (metadata or {}).items() if _is_plain(name, wanted)
+        {f"metadata.{name}": {"$eq": wanted}} for name, wanted in (metadata or {}).items() if _is_plain(name, wanted)
     ]
     if categories:
         parts.append({"$or": [{_CATEGORY_SET: {"#" + category: True}} for category in categories]})

@@ -38,7 +38,7 @@ function send(method, path, { query = {}, body, headers = {}, signal, secret = k
   // The address is relative, so that it holds behind a proxy that adds a prefix.
   const url = new URL(`..${path}`, location.href);
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, value);
-  const fields = { ...headers };
+  const fields = { 'X-Mneme-Rules': 'v2', ...headers };
   if (secret) fields['X-API-Key'] = secret;
   if (caller.agent && !caller.grants) fields['X-Agent-Id'] = caller.agent;
   if (body) fields['Content-Type'] = 'application/json';

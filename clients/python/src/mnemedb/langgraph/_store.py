@@ -34,6 +34,7 @@ from .._large import LargeRecords
 from .._records import Delete, Find, Get, Labels, Put, Record, Vector
 from .._values import text_list, well_formed
 
+_COMPARISONS = ("eq", "ne", "gt", "gte", "lt", "lte", "in", "nin", "contains")
 _TEXT_BYTES_MAX = 1 << 20
 _WHOLE_VALUE = "$"
 _BEYOND_FLOATS = 10**400
@@ -118,6 +119,21 @@ def _finite(wanted: Any) -> Any:
     return rewritten
 
 
+def _without_bare_operators(conditions: dict[str, Any]) -> dict[str, Any]:
+    """In LangGraph, names such as `or` and `in` are members. A node takes them for operators that lack their `$`."""
+    result: dict[str, Any] = {}
+    for name, wanted in conditions.items():
+        if name.startswith("$") or not isinstance(wanted, dict | list) or wanted == {}:
+            result[name] = wanted
+        elif isinstance(wanted, list):
+            result[name] = {"$eq": wanted}
+        else:
+            inner = _without_bare_operators(wanted)
+            result |= {f"{name}.{key}": inner.pop(key) for key in _COMPARISONS if key in inner}
+            result |= {name: inner} if inner else {}
+    return result
+
+
 def _filter(conditions: dict[str, Any] | None) -> dict[str, Any] | None:
     """Returns the server's filter. In LangGraph, a missing member equals None."""
     parts: list[dict[str, Any]] = []
@@ -125,7 +141,7 @@ def _filter(conditions: dict[str, Any] | None) -> dict[str, Any] | None:
         if wanted in (None, {"$eq": None}):
             parts.append({"$or": [{name: None}, {name: {"$exists": False}}]})
             continue
-        parts.append({name: _finite(wanted)})
+        parts.append(_without_bare_operators({name: _finite(wanted)}))
         if isinstance(wanted, dict) and ("$ne", None) in wanted.items():
             parts.append({name: {"$exists": True}})
     return {"$and": parts} if parts else None
