@@ -1,4 +1,4 @@
-"""Follows "Two peers" in the guide with two homes and a real SSH tunnel, which it cuts.
+"""Follows "Two peers" in the guide with two homes and a real SSH tunnel, which it cuts and freezes.
 
 MNEME names the executable, and SSHD a directory in which the package openssh-server is unpacked.
 
@@ -12,6 +12,8 @@ import pwd
 import random
 import re
 import shutil
+import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -22,6 +24,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from processes import ROOT, Process, Sandbox, free_port, request, until  # noqa: E402
 
 SECTION = (ROOT / "docs/guide/several-machines.md").read_text().split("## Two peers\n")[1].split("\n### ")[0]
+# SSH notices a dead connection sooner here.
+SECTION = re.sub(r"(AliveInterval[= ])\d+", r"\g<1>2", SECTION)
+SSHD_SETTINGS = re.findall(r"```text\n(.*?)\n```", SECTION, re.DOTALL)
 SERVE, CONNECT, TUNNEL = re.findall(r"```sh\n(.*?)\n```", SECTION, re.DOTALL)
 
 
@@ -84,6 +89,7 @@ class Link:
         for name in ["host", "user"]:
             subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory / name], check=True)
         settings = [f"HostKey {directory}/host", f"AuthorizedKeysFile {directory}/user.pub", "StrictModes no"]
+        settings += SSHD_SETTINGS
         for name in ["Session", "Auth"]:
             settings += [f"Sshd{name}Path {path}" for path in unpacked.rglob(f"sshd-{name.lower()}")]
         (directory / "config").write_text("\n".join(settings) + "\n")
@@ -95,6 +101,10 @@ class Link:
             directory.chmod(0o755)
             os.chown(directory / "host", user.pw_uid, -1)
             server = f"setpriv --reuid={user.pw_uid} --regid={user.pw_gid} --clear-groups {server}"
+        # The two `cat`s are the network. They have a process group of their own, whose id is in a file.
+        self.network = directory / "network"
+        (directory / "connect").write_text(f"echo $$ > {self.network}; cat | setsid {server} | cat\n")
+        server = f"setsid sh {directory}/connect"
         ports = iter([laptop.peer_port, desktop.port, desktop.peer_port, laptop.port])
         program, *words = re.sub("907[78]", lambda _: str(next(ports)), TUNNEL).split()
         self.command = [
@@ -113,6 +123,22 @@ class Link:
 
     def cut(self):
         self.process.kill()
+        until("the desktop frees the tunnel's port", self.is_port_free)
+
+    def is_port_free(self):
+        socket.create_server(("127.0.0.1", self.machines[1].peer_port)).close()
+        return True
+
+    def change_network(self):
+        """Nothing arrives any more, and neither end is told."""
+        network = int(self.network.read_text())
+        os.killpg(network, signal.SIGSTOP)
+        try:
+            until("the end of the old ssh", lambda: self.process.child.poll() is not None)
+            self.cut()
+            self.open()
+        finally:
+            os.killpg(network, signal.SIGKILL)
 
 
 @dataclass
@@ -179,6 +205,7 @@ def play(seed, machines, link):
     for machine, earlier in zip(machines, sorted(facts.live, reverse=True)):
         machine.set_up(earlier)
     link.open()
+    link.change_network()
     for _ in range(4):
         link.cut()
         for _ in range(20):
