@@ -267,6 +267,14 @@ class Files(Recipes):
         self.assertIn("line 9: content", output)
         self.assertEqual(self.texts(), ["Café", "Last", "Tea, green", "Two\nlines"])
 
+    def test_only_invalid_bytes_are_errors_of_encoding_in_csv(self):
+        Path("memories.csv").write_bytes(b"content\nTea\nCaf\xe9\n")
+        self.assertIn("is not UTF-8", self.follow("CSV", status=1))
+        self.assertEqual(self.texts(), [])
+        Path("memories.csv").write_bytes('content\nCaf\ufffd\n"Tea, \ufffd"\n'.encode())
+        self.follow("CSV")
+        self.assertEqual(self.texts(), ["Caf\ufffd", "Tea, \ufffd"])
+
     def test_csv_with_one_column(self):
         Path("memories.csv").write_text('```csv\nContent\nTea, green\n"Milk; cold"\n```\n')
         self.follow("CSV")
