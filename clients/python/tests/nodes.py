@@ -94,12 +94,14 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     Each request first takes an entry from `faults`, if there is one: "drop" forwards it and closes the connection
     without a response, and a number is a status to respond with instead of forwarding it. "warn" adds a `warning`.
+    `etag` is the format in which it passes on the text between the quotes of an ETag.
     """
 
     def __init__(self, node: Node) -> None:
         super().__init__(("127.0.0.1", 0), _Forwarder)
         self.node, self.url = node, f"http://127.0.0.1:{self.server_port}"
         self.faults: list[str | int] = []
+        self.etag = '"{}"'
         self.requests: list[tuple[str, Any]] = []
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
@@ -125,7 +127,9 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
         if fault != "drop":
             self.send_response(response.status)
             for name, value in response.getheaders():
-                if name.lower() not in ("connection", "transfer-encoding"):
+                if name.lower() == "etag":
+                    self.send_header(name, self.server.etag.format(value.strip('"')))
+                elif name.lower() not in ("connection", "transfer-encoding"):
                     self.send_header(name, value)
             self.end_headers()
             self.wfile.write(content)

@@ -109,6 +109,30 @@ def test_wrong_addresses_fail_without_waiting(proxy: Proxy) -> None:
             client.get("abc")
 
 
+@pytest.mark.parametrize("status", [413, 414, 431])
+def test_a_request_that_is_too_large_for_a_proxy_is_not_repeated(proxy: Proxy, name: str, status: int) -> None:
+    client = mnemedb.connect(proxy.url)
+    client.records.append(name, "small")
+    proxy.faults = [status]
+    with pytest.raises(mnemedb.InvalidRequest, match="too large for a proxy") as caught:
+        client.records.append(name, "large")
+    assert (caught.value.status, len(proxy.requests)) == (status, 2)
+    proxy.faults = ["drop", status]
+    with pytest.raises(mnemedb.OutcomeUnknown, match="too large for a proxy"):
+        client.records.append(name, "written by the first attempt")
+
+
+@pytest.mark.parametrize("etag", ['W/"{}"', '"{}-gzip"', 'W/"{}-zstd"'])
+def test_a_version_is_read_from_an_etag_that_a_proxy_has_changed(proxy: Proxy, name: str, etag: str) -> None:
+    proxy.etag = etag
+    client = mnemedb.connect(proxy.url)
+    memory = client.get(client.remember("first", namespace=name).id)
+    client.update(memory.id, content="second", if_version=memory.version)
+    with pytest.raises(mnemedb.Conflict) as caught:
+        client.update(memory.id, content="third", if_version=memory.version)
+    assert caught.value.current_version == client.get(memory.id).version != memory.version
+
+
 def test_a_silent_node_is_passed_over(node: Node, name: str) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         client = mnemedb.connect([f"127.0.0.1:{silent.getsockname()[1]}", node.url], timeout=4)

@@ -120,6 +120,29 @@ def test_responses_share_one_connection(bench: Bench) -> None:
         assert [bench.post(connection) for _ in range(53)] == [*bodies, b"", b"packed", b"the rest"]
 
 
+@pytest.mark.parametrize(
+    "rest",
+    [
+        b"Content-Length: 2\r\nContent-Length: 2\r\n\r\nab",
+        b"Content-Length: 2 ,02\r\n\r\nab",
+        b"Content-Length:\r\n 2\r\n\r\nab",
+        b"Link: <a>,\r\n\tContent-Length: 1\r\n \r\nContent-Length: 2\r\n\r\nab",
+        b" ignored\r\nContent-Length: 2\r\n\r\nab",
+        b"Content-Length: 1\r\nTransfer-Encoding:\r\n chunked\r\n\r\n2\r\nab\r\n0\r\nA: b\r\n c\r\n\r\n",
+        b"Content-Length: 1\r\nTransfer-Encoding: identity\r\n\r\nab",
+    ],
+)
+def test_the_length_of_a_body_follows_rfc_9112(bench: Bench, rest: bytes) -> None:
+    with bench.server([b"HTTP/1.1 200 OK\r\n" + rest]) as connection:
+        assert bench.post(connection) == b"ab"
+
+
+def test_a_folded_header_is_one_line(bench: Bench) -> None:
+    with bench.server([b"HTTP/1.1 204\r\nVary: a, \r\n\t b,\r\n c\r\nvary:\r\n d\r\n\r\n"]) as connection:
+        response = bench.run(connection.send(Request("GET", "/", {}, httpx.Headers(), None)))
+        assert response.headers == {"vary": "a, b, c, d"}
+
+
 def test_cut_and_invalid_responses_are_errors(bench: Bench) -> None:
     chance = random.Random(1)
     responses = [whole[: chance.choice([chance.randrange(len(whole)), -1])] for _, whole in map(framed, [chance] * 30)]

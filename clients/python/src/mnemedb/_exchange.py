@@ -135,7 +135,7 @@ class Exchange(Connection):
         first, *lines = (await self._until(_HEAD_END, b"HTTP/1.")).split("\n")
         status = _parse(_STATUS_LINE, first)
         headers: dict[str, str] = {}
-        for line in lines:
+        for line in _unfolded(lines):
             name, colon, value = line.partition(":")
             if not colon:
                 raise httpx.RemoteProtocolError("a header of the response is invalid")
@@ -150,13 +150,13 @@ class Exchange(Connection):
         self._has_more_chunks = False
         if response.status_code in (204, 304):
             self._left = 0
-        elif "chunked" in headers.get("transfer-encoding", "").lower():
+        elif headers.get("transfer-encoding", "").rpartition(",")[2].strip().lower() == "chunked":
             # The first chunk may come much later than the head, so `receive` begins it as it does every other.
             self._buffer = b"\n" + self._buffer
             self._left = 0
             self._has_more_chunks = True
-        elif "content-length" in headers:
-            self._left = int(_parse(_LENGTH, headers["content-length"])[0])
+        elif "content-length" in headers and "transfer-encoding" not in headers:
+            self._left = _content_length(headers["content-length"])
         else:
             self._left = None
 
@@ -166,6 +166,25 @@ class Exchange(Connection):
         # Trailers follow the last chunk.
         while not self._has_more_chunks and await self._until(_LINE_END):
             pass
+
+
+def _unfolded(lines: list[str]) -> list[str]:
+    """Joins each indented line to the header before it, and drops it if there is none (RFC 9112, 5.2 and 2.2)."""
+    headers: list[str] = []
+    for line in lines:
+        if not line.startswith((" ", "\t")):
+            headers.append(line)
+        elif headers:
+            headers[-1] = f"{headers[-1].rstrip()} {line.lstrip()}"
+    return headers
+
+
+def _content_length(header: str) -> int:
+    """A length may be repeated (RFC 9112, 6.3)."""
+    lengths = {int(_parse(_LENGTH, text.strip())[0]) for text in header.split(",")}
+    if len(lengths) > 1:
+        raise httpx.RemoteProtocolError("the response has different values of Content-Length")
+    return lengths.pop()
 
 
 def _parse(pattern: re.Pattern[str], text: str) -> re.Match[str]:

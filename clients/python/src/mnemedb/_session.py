@@ -26,7 +26,7 @@ import httpx
 from ._connection import Connection, Request, Response
 from ._credentials import Credentials
 from ._endpoints import Endpoint, TLSFiles, tls_context
-from ._errors import Error, LeaseLost, OutcomeUnknown, PermissionDenied, Refused, Unavailable, refusal
+from ._errors import Error, InvalidRequest, LeaseLost, OutcomeUnknown, PermissionDenied, Refused, Unavailable, refusal
 from ._io import IO, AsyncIO, BlockingIO
 from ._local import LocalNode
 from ._values import encode
@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 _VARY = "origin, access-control-request-method, access-control-request-headers"
 _EARLY_REFUSALS = (b"the request is not valid HTTP/1.1, or its head", b'{"error":"too many large requests and answers')
 _NEEDS_TLS = b"a plain HTTP request came to a port for TLS"
+# The statuses for a body, a URL and headers that are too large.
+_TOO_LARGE = (413, 414, 431)
 _NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError)
 # An attempt with less time than this would only make the outcome of a write unknown.
 _ATTEMPT_SECONDS_MIN = 0.05
@@ -108,8 +110,9 @@ class Reply:
 
     @property
     def version(self) -> int | None:
-        # A proxy that compresses responses marks their ETags as weak.
-        return int(self.headers["etag"].strip('W/"')) if "etag" in self.headers else None
+        # A proxy that compresses responses changes "7" to W/"7" or "7-gzip".
+        digits = re.search("[0-9]+", self.headers.get("etag", ""))
+        return int(digits[0]) if digits else None
 
 
 @dataclass
@@ -290,6 +293,10 @@ class Session:
         if not _is_from_node(response, body):
             if body.startswith(_NEEDS_TLS):
                 return _Failure("the node requires TLS; use https:// and pass ca= or certs=", is_lasting=True)
+            if status in _TOO_LARGE:
+                reason = f"the request is too large for a proxy (status {status}); raise its limit, or send less"
+                # The refusal says nothing about an earlier attempt, so `send` must report that as unknown.
+                raise Unavailable(reason) if call.key and call.is_in_doubt else InvalidRequest(reason, status)
             # A proxy that timed out may have forwarded the request. One that redirected or rejected it has not.
             return _Failure(
                 f"status {status} from a proxy or another server that is not Mneme",
