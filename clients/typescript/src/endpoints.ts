@@ -11,6 +11,13 @@ import type { ConnectOptions } from "./types.js";
 import { abortable } from "./waiting.js";
 
 const FORMS = "use HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:/PATH, or open() for a directory";
+// `fetch` refuses to connect to these: https://fetch.spec.whatwg.org/#port-blocking
+const BLOCKED_PORTS = new Set([
+  1, 7, 9, 11, 13, 15, 17, 19, 20, 21, 22, 23, 25, 37, 42, 43, 53, 69, 77, 79, 87, 95, 101, 102, 103, 104, 109, 110,
+  111, 113, 115, 117, 119, 123, 135, 137, 139, 143, 161, 179, 389, 427, 465, 512, 513, 514, 515, 526, 530, 531, 532,
+  540, 548, 554, 556, 563, 587, 601, 636, 989, 990, 993, 995, 1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061,
+  6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080,
+]);
 
 export interface HttpRequest {
   method: string;
@@ -39,10 +46,12 @@ export class Endpoint {
       this.#agent = new http.Agent({ keepAlive: true });
     } else if (certificates && name.startsWith("https:")) {
       this.#agent = new https.Agent({ keepAlive: true, ...certificates });
+    } else if (BLOCKED_PORTS.has(Number(new URL(name).port))) {
+      this.#agent = new (name.startsWith("https:") ? https : http).Agent({ keepAlive: true });
     }
   }
 
-  /** Uses `fetch`, except for what it cannot do: sockets, certificates, and waiting for more than five minutes. */
+  /** Uses `fetch`, except for what it cannot do: sockets, certificates, blocked ports and waits over five minutes. */
   async send(target: string, request: HttpRequest, waitsLong: boolean): Promise<HttpResponse> {
     // A runtime that ignored `socketPath` would send the request to this host, which cannot exist.
     const url = (this.#socket ? "http://socket.invalid" : this.name) + target;

@@ -24,6 +24,8 @@ export interface Failure {
 // Every response of the API has this `Vary`, except the two that the node's HTTP layer sends by itself.
 const VARY = "origin, access-control-request-method, access-control-request-headers";
 const EARLY_REFUSAL = /^(the request is not valid HTTP\/1.1, or its head|{"error":"too many large requests)/;
+// The statuses for a body, a URL and headers that are too large.
+const TOO_LARGE = [413, 414, 431];
 const TLS_FAILURE = /CERT|UNKNOWN_CA|WRONG_VERSION|UNABLE_TO_VERIFY/;
 // Bun has its own codes, and the errors of Deno's `fetch` have only a message.
 const BUN_NOT_CONNECTED = ["ConnectionRefused", "ECONNREFUSED", "FailedToOpenSocket"];
@@ -38,10 +40,15 @@ export function isFromNode({ header }: HttpResponse): boolean {
   return Boolean(header("x-mneme-applied-index") || header("vary")?.includes(VARY));
 }
 
-/** Throws if the node has refused the request. */
-export function interpret(response: HttpResponse, content: string, remainingMs: number): Reply | Failure {
+/**
+ * Throws if the request is refused for good.
+ * @param isInDoubt Whether an earlier attempt may have written.
+ */
+export function interpret(
+  response: HttpResponse, content: string, remainingMs: number, isInDoubt: boolean,
+): Reply | Failure {
   const { status, header } = response;
-  if (!isFromNode(response) && !EARLY_REFUSAL.test(content)) return foreign(status, content);
+  if (!isFromNode(response) && !EARLY_REFUSAL.test(content)) return foreign(status, content, isInDoubt);
   let body: Fields;
   try {
     body = parse(content);
@@ -50,7 +57,7 @@ export function interpret(response: HttpResponse, content: string, remainingMs: 
     body = { error: content.trim() || `status ${status}; check the URL` };
     if (status === 404) throw new errors.Refused(body.error, status);
   }
-  // A proxy that compresses responses marks their ETags as weak.
+  // A proxy that compresses responses changes "7" to W/"7" or "7-gzip".
   const version = header("etag")?.match(/\d+/)?.[0];
   if (status === 202 && body.pending_id) {
     const advice = `run \`mneme pending approve ${body.pending_id}\``;
@@ -67,9 +74,14 @@ export function interpret(response: HttpResponse, content: string, remainingMs: 
   throw new (REFUSALS[status] ?? errors.Refused)(reason, status, body);
 }
 
-function foreign(status: number, content: string): Failure {
+function foreign(status: number, content: string, isInDoubt: boolean): Failure {
   if (content.startsWith("a plain HTTP request came to a port for TLS")) {
     return { reason: "the node requires TLS; use https:// and the option ca or certs", isLasting: true };
+  }
+  if (TOO_LARGE.includes(status)) {
+    const message = `the request is too large for a proxy (status ${status}); raise its limit, or send less`;
+    // The refusal says nothing about an earlier attempt, so the session must report that as unknown.
+    throw isInDoubt ? new errors.Unavailable(message) : new errors.InvalidRequest(message, status);
   }
   // A proxy that timed out may have forwarded the request. One that redirected or rejected it has not.
   const mayHaveWritten = status < 300 || status === 408 || status >= 499;

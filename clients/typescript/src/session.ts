@@ -231,7 +231,7 @@ export class Session {
         credentials.reload();
         if (credentials.authorization !== request.headers.Authorization) return { reason: "the key was replaced" };
       }
-      return interpret(response, content, deadline - performance.now());
+      return interpret(response, content, deadline - performance.now(), Boolean(call.idempotencyKey && call.isInDoubt));
     } catch (error) {
       if (error instanceof MnemeError) throw error;
       if (!attempt.signal.aborted) return broken(error as Error, reached.has(endpoint.name));

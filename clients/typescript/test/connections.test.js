@@ -1,11 +1,12 @@
 // Retries, timeouts, credentials, and responses that a real node gives only rarely.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inspect } from "node:util";
 import { connect, OutcomeUnknown, PermissionDenied, PositionGone, Unavailable } from "mnemedb";
-import { freePort, mneme, mock, newDirectory, serve, until } from "./nodes.js";
+import { freePort, mneme, mock, mockServer, newDirectory, serve, until } from "./nodes.js";
 
 const BIG = "9007199254740993";
 const WRITTEN = [200, `{"results":[{"key":"k","version":${BIG}}]}`];
@@ -28,6 +29,31 @@ test("an error says whether the write may have taken effect", async (t) => {
   await assert.rejects(connect(node.address).remember("text"), (error) =>
     error instanceof OutcomeUnknown && error.idempotencyKey === sent(node, "idempotency-key")[0]);
   await assert.rejects(connect(node.address).remember("text"), { name: "ApprovalPending", pendingId: "7" });
+});
+
+test("a request that is too large for a proxy is not repeated", async (t) => {
+  for (const status of [413, 414, 431]) {
+    const refuse = (response) => {
+      response.removeHeader("X-Mneme-Applied-Index");
+      response.writeHead(status).end("<html>");
+    };
+    const proxy = await mock(t, WRITTEN, refuse, drop, refuse, WRITTEN);
+    const { records } = connect(proxy.address);
+    await records.append("log", 1);
+    await assert.rejects(records.append("log", 2), { name: "InvalidRequest", status, message: /large for a proxy/ });
+    await assert.rejects(records.append("log", 3), OutcomeUnknown);
+    assert.equal(proxy.requests.length, 4);
+  }
+});
+
+test("only a port that fetch blocks is reached without it", async (t) => {
+  const { server } = mockServer(t, WRITTEN);
+  await until(() => once(server.listen(10080, "127.0.0.1"), "listening").catch(() => false));
+  const fetched = t.mock.method(global, "fetch");
+  await connect("127.0.0.1:10080", { timeoutMs: 5000 }).records.append("log", 1);
+  assert.equal(fetched.mock.callCount(), 0);
+  await connect((await mock(t, WRITTEN)).address).records.append("log", 1);
+  assert.equal(fetched.mock.callCount(), 1);
 });
 
 test("the timeout ends a response that never completes", async (t) => {

@@ -79,6 +79,12 @@ export async function serve(test, ...flags) {
 
 /** Imitates a node. Each request gets the next answer, or the last: a function, or `[status, body, headers]`. */
 export async function mock(test, ...answers) {
+  const { server, requests } = mockServer(test, ...answers);
+  return { address: `127.0.0.1:${await listen(server)}`, requests };
+}
+
+/** The server of `mock`, which does not listen yet. */
+export function mockServer(test, ...answers) {
   const requests = [];
   const server = createServer((request, response) => {
     let content = "";
@@ -95,5 +101,5 @@ export async function mock(test, ...answers) {
     server.close();
     server.closeAllConnections();
   });
-  return { address: `127.0.0.1:${await listen(server)}`, requests };
+  return { server, requests };
 }
