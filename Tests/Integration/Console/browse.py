@@ -20,6 +20,7 @@ from playwright.sync_api import expect
 
 import sample
 from stage import PATIENCE_SECONDS, ROOT, Node, Program, chromium, cluster, new_page, until
+import reverse_proxies
 
 PICTURES = pathlib.Path(os.environ.get("CONSOLE_PICTURES", ROOT / ".build/console-pictures"))
 PICTURES_OF_DOCS = {"console": "corrected-light", "console-conflict": "conflict", "console-graph": "graph-light",
@@ -1214,6 +1215,45 @@ class Following(OwnNode):
         page.unroute("**/api/v2/watch*")
         expect(page.locator(".row .title")).to_have_text(["Meanwhile"])
         expect(page.locator("#interrupted")).to_be_empty()
+
+
+class BehindAProxy(OwnNode):
+    """Real proxies, with the settings of the manual. They serve the node under a prefix."""
+
+    def test_a_memory_is_changed_although_compression_changes_its_etag(self):
+        text = " Only a long response is compressed." * 40
+        for start, etag in [(reverse_proxies.caddy, r'"\d+-gzip"'), (reverse_proxies.nginx, r'W/"\d+"')]:
+            with self.subTest(start.__name__):
+                url = start(self.node.sandbox, self.node.url)
+                memory_id = self.node.store("Lantern", "First." + text)
+                page = self.open(url, f"memories?id={memory_id}")
+                with page.expect_response(re.compile(f"/api/v1/memories/{memory_id}")) as read:
+                    page.reload()
+                self.assertRegex(read.value.headers["etag"], etag)
+                self.press("Edit")
+                page.get_by_role("textbox", name="Content").fill("Second." + text)
+                with page.expect_response(lambda response: response.request.method == "PUT") as saved:
+                    self.press("Save")
+                self.assertEqual(saved.value.status, 200, saved.value.text())
+                expect(page.locator(".memory > .content")).to_contain_text("Second.")
+                self.press("Edit")
+                page.get_by_role("textbox", name="Content").fill("Mine." + text)
+                self.change(memory_id, "Theirs." + text)
+                self.press("Save")
+                page.get_by_role("group", name="Content").get_by_label("Yours").check()
+                self.press("Save what is chosen")
+                expect(page.locator(".memory > .content")).to_contain_text("Mine.")
+                self.change(memory_id, "Live." + text)
+                expect(page.locator(".memory > .content")).to_contain_text("Live.")
+                self.press("Delete")
+                self.press("Delete")
+                self.sees("No memories yet")
+
+    def test_a_slash_in_a_name_reaches_the_node_encoded(self):
+        for start in [reverse_proxies.caddy, reverse_proxies.nginx]:
+            with self.subTest(start.__name__):
+                url = start(self.node.sandbox, self.node.url)
+                self.node.sandbox.run("lease", "run", "deploy/shop", "--agent-id=ada", f"--endpoints={url}", "--", "true")
 
 
 class Operating(Visit):

@@ -56,7 +56,8 @@ async function exchange(method, path, { signal, secret = key.get(), ...options }
   }
   let json;
   try { json = JSON.parse(text); } catch { /* Some refusals are plain text, and so are those of proxies. */ }
-  const version = response.headers.get('ETag')?.replace(/^W\//, '');
+  // A proxy that compresses responses changes "7" to W/"7" or "7-gzip", so only the number is kept.
+  const version = response.headers.get('ETag')?.match(/\d+/)?.[0];
   const shard = response.headers.get('X-Mneme-Shard');
   if (response.ok && json) return { body: json, text, version, shard, isPending: response.status === 202 };
   if (response.status === 401 && secret === key.get()) events.dispatchEvent(new Event('refused'));
@@ -124,7 +125,7 @@ export async function write(method, path, options = {}) {
   if (unsettled.request !== request) {
     unsettled = { request, key: crypto.getRandomValues(new Uint32Array(4)).join('-') };
   }
-  const headers = { 'Idempotency-Key': unsettled.key, ...(version && { 'If-Match': version }) };
+  const headers = { 'Idempotency-Key': unsettled.key, ...(version && { 'If-Match': `"${version}"` }) };
   try {
     const answer = await exchange(method, path, { body, query, headers });
     unsettled = {};
