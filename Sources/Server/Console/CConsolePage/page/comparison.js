@@ -12,7 +12,7 @@ const labels = {
 };
 
 /** Authors are shown beside each version, and the other members are the node's bookkeeping. */
-const hiddenMetadata = ['agent_id', 'updated_by', 'derived_title', 'mneme_stated'];
+const hiddenMetadata = ['agent_id', 'updated_by', 'derived_title', 'mneme_stated', 'mneme_first_title'];
 
 /**
  * Returns a field as text.
