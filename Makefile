@@ -47,6 +47,7 @@ WITH_PGVECTOR := MNEME_BUILD=.build/release Tests/Integration/SharedIndex/with-p
 # The programs of the virtual environment that `scripts/python-environment` creates.
 PYTHON_TOOLS := $(CURDIR)/.build/python/bin
 TEST_MODELS := all-MiniLM-L6-v2 ms-marco-MiniLM-L6-v2 all-MiniLM-L12-v2
+JUDGE_WEIGHTS := Sources/Embedding/CJudgeWeights/judge.safetensors
 MULTILINGUAL_MODEL := paraphrase-multilingual-mpnet-base-v2
 MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
 # Faults between federated stores, and faults in the cluster's own nodes.
@@ -304,9 +305,16 @@ failover: build ## kill the leader under load 20 times and measure the time unti
 eval: build model ## measure recall quality in a month, on technical texts, on generated questions and, without ARGUMENTS, beside other stores
 	$(BUILD) mneme-eval
 	@bench/month/replay $(RELEASE)
+	@bench/changes/measure $(RELEASE)
 	@bench/rankings/compare $(RELEASE)
 	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
 	@$(if $(ARGUMENTS),:,bench/locomo/run $(RELEASE))
+
+judge: test-models ## train the judge of later facts again (20 minutes), and renew its test fixture; ARGUMENTS='--seed 1'
+	python3 -m venv .build/training
+	.build/training/bin/pip install --quiet --requirement training/requirements.txt
+	.build/training/bin/python -B training/train.py .build/test-models/mneme $(JUDGE_WEIGHTS) $(ARGUMENTS)
+	.build/training/bin/python -B training/fixture.py .build/test-models/mneme $(JUDGE_WEIGHTS) Tests/EmbeddingTests/Fixtures/judge.jsonl
 
 eval-index: index ## measure how well the shared index chooses the shards of a recall; ARGUMENTS=--help
 	$(BUILD) mneme-eval

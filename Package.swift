@@ -99,8 +99,10 @@ let stateMachine: [Target] = [
 /// Model inference and model downloads.
 let embedding: [Target] = [
     .target(name: "CTensorKernels", path: "Sources/Embedding/CTensorKernels"),
+    .target(name: "CJudgeWeights", path: "Sources/Embedding/CJudgeWeights", exclude: ["judge.safetensors"]),
     .target(
-        name: "Embedding", dependencies: ["CTensorKernels", "JSON", "MnemeCrypto"], path: "Sources/Embedding/Inference"),
+        name: "Embedding", dependencies: ["CJudgeWeights", "CTensorKernels", "JSON", "MnemeCrypto"],
+        path: "Sources/Embedding/Inference"),
     .target(
         name: "ModelHub", dependencies: ["Embedding", "MnemeHTTPClient", nioCore, nioPosix],
         path: "Sources/Embedding/ModelHub"),
@@ -527,7 +529,8 @@ if isTestable { unoptimised.append("mneme") }
 if !mutants.isEmpty { unoptimised += commandLine.map(\.name) }
 // Small modules that even a debug build optimises, because the tests would spend a tenth of their time in them.
 let optimised =
-    Context.environment["MNEME_DEBUGGER"] == nil ? ["JSON", "Randomness", "TextFormats", "VectorIndex"] : []
+    Context.environment["MNEME_DEBUGGER"] == nil
+    ? ["Embedding", "JSON", "Randomness", "TextFormats", "VectorIndex"] : []
 for target in package.targets where target.type != .system {
     var settings = target.swiftSettings ?? []
     if unoptimised.contains(target.name) { settings.append(.unsafeFlags(["-Onone"])) }

@@ -42,6 +42,9 @@ SCRIPTS = {
     "default-stores": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Defaults/stores.py'),
     "facts": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Facts/cases.py'),
     "facts-model": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Facts/model.py'),
+    "facts-changes": (
+        "push", 'make --old-file=debug test-models DEBUG="$MNEME_EXECUTABLE" && '
+        'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Facts/changes.py'),
     "facts-interfaces": (
         "push", "scripts/packages debian nodejs node-typescript && scripts/python-environment client && "
         'MNEME="$MNEME_EXECUTABLE" .build/python-client/bin/python -B Tests/Integration/Facts/interfaces.py'),

@@ -5,7 +5,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// The recall option `later_facts`, and the related memories in the answers of remember and correct.
+/// The recall option `later_facts` without a judge, and the related memories that remember and correct return.
 struct LaterFactTests {
     /// A model that answers only after `gate` is signalled.
     private struct BlockedEmbedder: TextEmbedding {
@@ -38,27 +38,14 @@ struct LaterFactTests {
         rows?.arrayValue?.compactMap { $0["content"]?.stringValue } ?? ["no list"]
     }
 
-    @Test func `later facts come first and hide nothing, and only on request`() async {
+    @Test func `similar later facts follow a hit, newest first, and only on request`() async {
         let facts = [
             "Unit tests run with Jest", "The tests moved from Jest to Vitest", "The tests moved from Vitest to Bun",
         ]
         for text in facts { await remember(text) }
-        expectSame(await recall("run the unit tests"), facts.reversed())
+        expectSame(await recall("run the unit tests"), [facts[0], facts[2], facts[1]])
         expectSame(await recall("run the unit tests", "'limit':1"), [facts[0]])
         await node.expect(400, "GET recall?context=tests&later_facts=true&ranking=compat", by: "root")
-    }
-
-    @Test func `only an edit of its text makes a fact later`() async {
-        let facts = ["We deploy on Tuesdays", "We now deploy on Mondays"]
-        let id = await remember(facts[0])["id"]?.stringValue ?? ""
-        await remember(facts[1])
-        for (route, body) in [("PUT memories/\(id)", "{'priority':6}"), ("POST memories/\(id)/promote", "{}")] {
-            node.clock.advance(seconds: 1)
-            await node.expect(200, route, body, by: "root")
-            expectSame(await recall("deploy"), facts.reversed())
-        }
-        await node.expect(200, "PUT memories/\(id)", "{'content':'We now deploy on Fridays'}", by: "root")
-        expectSame(await recall("deploy"), ["We now deploy on Fridays", facts[1]])
     }
 
     private func markedTexts(_ query: String) async -> [String] {
@@ -66,40 +53,11 @@ struct LaterFactTests {
         return Self.texts(found["memories"]?.arrayValue.map { .array($0.filter { $0["followed_by"] != nil }) })
     }
 
-    @Test(arguments: [
-        ("I am allergic to peanuts", "I am allergic to penicillin"),
-        ("I am allergic to peanuts", "I am no longer allergic to cats"),
-        ("I am allergic to peanuts", "I am now also allergic to cats"),
-        ("Never push to main; all work goes to the dev branch", "The login work was pushed to the dev branch"),
-        ("The billing service listens on port 80", "The billing service now logs requests"),
-        ("I am allergic to peanuts", "I am now allergic to cats"),
-        ("Use pnpm, not npm", "Use pnpm instead of npm"),
-        ("Sessions are stored in Redis", "Sessions are deleted on logout"),
-        ("Staging runs Postgres 15", "Upgraded production from Postgres 15 to 16"),
-        ("The parser is in src", "The parser is now faster"),
-        ("The billing service is in Go", "Removed unused imports from the billing service"),
-        ("We moved the tests from Jest to Vitest", "The tests were migrated from Jest to Vitest"),
-    ])
-    func `a fact that stays true is first and unmarked`(earlier: String, later: String) async {
-        for text in [earlier, later] { await remember(text) }
-        expectSame(await recall(earlier), [earlier, later])
-        expectSame(await markedTexts(earlier), [])
-    }
-
-    @Test(arguments: [
-        ("I am allergic to peanuts", "I am no longer allergic to peanuts"),
-        ("The cache is Redis", "The cache is now Valkey"),
-        ("We deploy on Tuesdays", "We deploy on Fridays now"),
-        ("Releases go out on Tuesdays", "We moved release day to Thursday"),
-        ("Jobs run on Celery", "Celery is gone. Jobs use Temporal"),
-        ("We lint with flake8", "Lint with Ruff instead of flake8"),
-    ])
-    func `a reported change goes first, unless that would leave out the best hit`(earlier: String, later: String) async
-    {
-        for text in [earlier, later] { await remember(text) }
-        expectSame(await recall(earlier), [later, earlier])
-        expectSame(await markedTexts(earlier), [earlier])
-        expectSame(await recall(earlier, "'later_facts':true,'limit':1"), await recall(earlier, "'limit':1"))
+    @Test func `without a judge, a later fact marks nothing`() async {
+        let facts = ["We deploy on Tuesdays", "We deploy on Fridays now"]
+        for text in facts { await remember(text) }
+        expectSame(await recall(facts[0]), facts)
+        expectSame(await markedTexts(facts[0]), [])
     }
 
     @Test func `a corrected text that is remembered again follows the current one`() async {

@@ -53,13 +53,6 @@ import Testing
         expectSame(await call("memory_gc", ""), "no result")
     }
 
-    @Test(arguments: ["'limit':1", "'limit':1,'hook':true", "'budget_tokens':100"])
-    func `a later fact leaves the best hit in a short answer`(option: String) async {
-        await remember("Unit tests run with Jest")
-        await remember("The tests moved from Jest to Vitest. " + String(repeating: "So it is. ", count: 14))
-        expectSame(await texts("recall", "'query':'unit tests run',\(option)").first, "Unit tests run with Jest")
-    }
-
     @Test(arguments: [("recall", "'context':'cache'"), ("search", "'query':'cache'"), ("list", "")])
     func `a table shows the current text in place of an outdated derived title`(tool: String, json: String) async {
         await remember("The cache is small")
@@ -189,7 +182,6 @@ import Testing
         let (main, trunk) = ("Default branch is now main", "Default branch is now trunk")
         for text in [main, trunk, main] { await remember(text) }
         expectSame(await texts("list"), [main, trunk])
-        expectSame(await texts("recall", "'query':'default branch'"), [main, trunk])
         await call("remember", "'text':'\(trunk)','pin':true")
         for text in [trunk, main] { await remember(text) }
         expectSame(await texts("list"), [trunk, main])

@@ -87,7 +87,7 @@ struct Conversation {
         var time: Instant?
     }
 
-    /// The size limit of a part. Recall by meaning covers a memory completely only up to this size.
+    /// The size limit of a part. A hit of this size is still short enough to read.
     static let partBytesMax = 9_800
     private static let titleBytesMax = 100
     /// How long a fork takes to copy the messages of its origin.

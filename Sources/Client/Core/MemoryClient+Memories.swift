@@ -81,8 +81,9 @@ public struct RecallManner: Hashable, Sendable {
     public var utcOffsetMinutes: Int?
     /// The lowest `MemoryRecord.relevance` of a result, from 0 to 1. 0.33 suits the default model.
     public var minScore: Double?
-    /// Whether a short remembered fact comes with the later ones that may have replaced it.
-    public var addsLaterFacts = false
+    /// With nil, a later fact that probably replaces the best result goes first. True also adds later facts that
+    /// resemble any result, and false keeps the order of the scores.
+    public var addsLaterFacts: Bool?
     /// Whether corrected memories are returned too, after their corrections.
     public var includesSuperseded = false
     public init(
@@ -103,7 +104,7 @@ public struct RecallManner: Hashable, Sendable {
         if !touches { query.add("touch", "false") }
         query.add("utc_offset_minutes", utcOffsetMinutes)
         query.add("min_score", minScore?.description)
-        if addsLaterFacts { query.add("later_facts", "true") }
+        query.add("later_facts", addsLaterFacts?.description)
         if !includesSuperseded { query.add("superseded", "false") }
         if quotes { query.add("snippet", "true") }
         if let reranks { query.add("rerank", reranks ? "true" : "false") }

@@ -62,10 +62,13 @@ extension Encoder {
     /// - Parameters:
     ///   - text: Token IDs as for `embed`, at least one.
     ///   - secondSegmentStart: The token position at which the second segment starts.
+    ///   - additions: For each token, nil or `width` floats that are added to its embedding.
     /// - Returns: `width` floats in `scratch`.
-    func firstState(of text: [Int32], secondSegmentStart: Int, scratch: EncoderScratch) -> UnsafePointer<Float> {
+    func firstState(
+        of text: [Int32], secondSegmentStart: Int, additions: [[Float]?] = [], scratch: EncoderScratch
+    ) -> UnsafePointer<Float> {
         let texts: ArraySlice = [text]
-        let count = lookUp(texts, secondSegmentStart: secondSegmentStart, scratch: scratch)
+        let count = lookUp(texts, secondSegmentStart: secondSegmentStart, additions: additions, scratch: scratch)
         for (index, layer) in layers.enumerated() {
             // In the last layer the other tokens serve only as keys and values. Dropping them saves an eighth of the
             // work.
@@ -80,7 +83,9 @@ extension Encoder {
     var innerWidth: Int { family.innerWidth }
 
     /// Writes the input embeddings to `scratch.state`, and returns the number of tokens.
-    func lookUp(_ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch) -> Int {
+    func lookUp(
+        _ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, additions: [[Float]?] = [], scratch: EncoderScratch
+    ) -> Int {
         let count = texts.reduce(0) { $0 + $1.count }
         precondition(count <= EncoderScratch.tokensMax, "the pass has more tokens than the scratch memory can hold")
         let rowBytes = width * MemoryLayout<Float>.stride
@@ -90,6 +95,9 @@ extension Encoder {
                 precondition((0..<vocabularyCount).contains(Int(token)), "token ID is outside the model's vocabulary")
                 let word = UnsafeRawBufferPointer(rebasing: words[(Int(token) * rowBytes)...].prefix(rowBytes))
                 UnsafeMutableRawBufferPointer(start: row, count: rowBytes).copyMemory(from: word)
+                if position < additions.count, let addition = additions[position] {
+                    for index in 0..<width { row[index] += addition[index] }
+                }
                 let positionRow = position < secondSegmentStart ? position : Encoder.positionCount + position
                 normalize(row, plus: positions + positionRow * width, 1, by: inputNorm)
                 row += width

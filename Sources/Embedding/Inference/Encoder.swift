@@ -70,17 +70,19 @@ final class Encoder: @unchecked Sendable {
     private let file: ModelFile
     private let arena: FloatArena
 
-    /// - Parameter tokenCount: The size of the tokeniser's vocabulary.
+    /// - Parameters:
+    ///   - adapter: Has two factors for each matrix of the layers, whose product is added to that matrix.
+    ///   - tokenCount: The size of the tokeniser's vocabulary.
     init(
-        file: ModelFile, family: Family = .bert, tokenCount: Int, kernels: mneme_kernels,
+        file: ModelFile, adapter: ModelFile? = nil, family: Family = .bert, tokenCount: Int, kernels: mneme_kernels,
         integers: mneme_integer_kernels? = nil
     ) throws(EmbeddingError) {
         let wordsName = family.prefix + "embeddings.word_embeddings.weight"
         // Some models have more rows than their tokeniser has tokens. The cap exceeds the row count of any valid file.
         let rows = file.shape(of: wordsName)?.first ?? 0
         vocabularyCount = max(tokenCount, min(rows, ModelFile.byteCountMax))
-        words = try file.bytes(of: wordsName, shape: [vocabularyCount, family.width])
-        let loader = EncoderLoader(file: file, family: family, integers: integers)
+        words = try file.data(of: wordsName, shape: [vocabularyCount, family.width])
+        let loader = EncoderLoader(file: file, adapter: adapter, family: family, integers: integers)
         positions = try loader.positions()
         inputNorm = try loader.norm("embeddings.LayerNorm")
         var layers: [Layer] = []
@@ -106,13 +108,15 @@ private struct EncoderLoader {
     let layerCount: Int
     let arena: FloatArena
     private let file: ModelFile
+    private let adapter: ModelFile?
     private let family: Encoder.Family
     private let integers: mneme_integer_kernels?
     private let width: Int
     private let inner: Int
 
-    init(file: ModelFile, family: Encoder.Family, integers: mneme_integer_kernels?) {
+    init(file: ModelFile, adapter: ModelFile?, family: Encoder.Family, integers: mneme_integer_kernels?) {
         self.file = file
+        self.adapter = adapter
         self.family = family
         width = family.width
         inner = family.innerWidth
@@ -168,7 +172,7 @@ private struct EncoderLoader {
         var weights = [Float]()
         var bias = [Float]()
         for name in names {
-            weights += try tensor("\(name).weight", [outputs, inputs])
+            weights += try matrix(name, outputs: outputs, inputs: inputs)
             bias += try tensor("\(name).bias", [outputs])
         }
         let packed = arena.take(Self.packedCount(bias.count, inputs, isRounded: integers != nil))
@@ -178,6 +182,23 @@ private struct EncoderLoader {
             mneme_pack_weights(weights, bias.count, inputs, packed)
         }
         return Encoder.Linear(weights: packed, bias: arena.take(copying: bias))
+    }
+
+    /// Returns the weights of a linear layer, plus the transposed product of the adapter's factors.
+    private func matrix(_ name: String, outputs: Int, inputs: Int) throws(EmbeddingError) -> [Float] {
+        let weights = try tensor("\(name).weight", [outputs, inputs])
+        guard let adapter else { return weights }
+        let rank = adapter.shape(of: "\(name).up")?.first ?? 0
+        let down = try adapter.tensorOfHalves("\(name).down", shape: [inputs, rank])
+        let up = try adapter.tensorOfHalves("\(name).up", shape: [rank, outputs])
+        let upByOutput = up.indices.map { up[$0 % rank * outputs + $0 / rank] }
+        var packedDown = down
+        mneme_pack_weights(down, inputs, rank, &packedDown)
+        let noBias = [Float](repeating: 0, count: inputs)
+        var sum = weights
+        Kernels.fastest.table.linear(upByOutput, outputs, rank, packedDown, noBias, inputs, MNEME_ACTIVATION_NONE, &sum)
+        for index in sum.indices { sum[index] += weights[index] }
+        return sum
     }
 
     private func tensor(_ name: String, _ shape: [Int]) throws(EmbeddingError) -> [Float] {

@@ -5,7 +5,9 @@ import MnemeCrypto
 ///
 /// Every value in the header is validated, so that a truncated or crafted file causes an error and never a pointer
 /// outside the mapping.
-struct ModelFile: Sendable {
+struct ModelFile: @unchecked Sendable {
+    // Sendable: every property is `let`, and the bytes are read-only and live at least as long as `file`.
+
     /// The header size limit: far above a real header (11 KB for the default model), but still cheap to parse.
     static let headerByteCountMax = 1 << 20
     static let byteCountMax = 1 << 31
@@ -18,28 +20,42 @@ struct ModelFile: Sendable {
         var byteCount: Int
     }
 
-    private let file: MappedFile
+    let path: String
+    /// Nil if the bytes are part of the executable.
+    private let file: MappedFile?
+    private let bytes: UnsafeRawBufferPointer
     private let tensors: [String: Tensor]
 
     init(path: String) throws(EmbeddingError) {
-        file = try MappedFile(path: path, byteCountMax: ModelFile.byteCountMax)
+        let file = try MappedFile(path: path, byteCountMax: ModelFile.byteCountMax)
+        try self.init(path: path, bytes: file.bytes, file: file)
+    }
+
+    init(name: String, staticBytes: UnsafeRawBufferPointer) throws(EmbeddingError) {
+        try self.init(path: name, bytes: staticBytes, file: nil)
+    }
+
+    private init(path: String, bytes: UnsafeRawBufferPointer, file: MappedFile?) throws(EmbeddingError) {
+        self.path = path
+        self.bytes = bytes
+        self.file = file
         let prefix = 8
-        guard file.bytes.count >= prefix else {
+        guard bytes.count >= prefix else {
             throw EmbeddingError(file: path, message: "is not a safetensors file: shorter than \(prefix) bytes")
         }
-        let claimed = UInt64(littleEndian: file.bytes.loadUnaligned(as: UInt64.self))
-        guard claimed <= UInt64(ModelFile.headerByteCountMax), Int(claimed) <= file.bytes.count - prefix else {
+        let claimed = UInt64(littleEndian: bytes.loadUnaligned(as: UInt64.self))
+        guard claimed <= UInt64(ModelFile.headerByteCountMax), Int(claimed) <= bytes.count - prefix else {
             throw EmbeddingError(
                 file: path,
                 message:
                     """
                     is not a safetensors file, or is truncated: it declares a header of \(claimed) bytes but has \
-                    \(file.bytes.count) bytes
+                    \(bytes.count) bytes
                     """
             )
         }
         let dataOffset = prefix + Int(claimed)
-        let text = UnsafeRawBufferPointer(rebasing: file.bytes[prefix..<dataOffset])
+        let text = UnsafeRawBufferPointer(rebasing: bytes[prefix..<dataOffset])
         let parsed: JSONValue
         do {
             parsed = try JSONValue.parse(buffer: text.bindMemory(to: UInt8.self), depthMax: 8).get()
@@ -52,7 +68,7 @@ struct ModelFile: Sendable {
         var tensors: [String: Tensor] = [:]
         // Validate unused tensors too, so that a file is rejected wherever it was truncated.
         for member in header.members where member.key != "__metadata__" {
-            guard let tensor = ModelFile.checked(member.value, dataOffset: dataOffset, in: file.bytes.count) else {
+            guard let tensor = ModelFile.checked(member.value, dataOffset: dataOffset, in: bytes.count) else {
                 throw EmbeddingError(
                     file: path, message: "tensor `\(member.key)` lies outside the file: truncated or damaged")
             }
@@ -73,17 +89,15 @@ struct ModelFile: Sendable {
             byteCount: offsets[1] - offsets[0])
     }
 
-    var path: String { file.path }
-
     /// Hashes the whole file, which reads all of it.
-    func contentHash() -> String { SHA256Digest.hexadecimal(of: file.bytes) }
+    func contentHash() -> String { SHA256Digest.hexadecimal(of: bytes) }
 
     /// Returns the shape of a tensor, or nil if the file has no tensor of this name.
     func shape(of name: String) -> [Int]? { tensors[name]?.shape }
 
     /// Returns a copy of one tensor's values, in row-major order.
     func tensor(_ name: String, shape: [Int]) throws(EmbeddingError) -> [Float] {
-        let source = try bytes(of: name, shape: shape)
+        let source = try data(of: name, shape: shape)
         let count = source.count / MemoryLayout<Float>.stride
         return Array(unsafeUninitializedCapacity: count) { floats, initializedCount in
             UnsafeMutableRawBufferPointer(floats).copyMemory(from: source)
@@ -91,20 +105,31 @@ struct ModelFile: Sendable {
         }
     }
 
+    /// Returns the values of a tensor of 16-bit floats, in row-major order.
+    func tensorOfHalves(_ name: String, shape: [Int]) throws(EmbeddingError) -> [Float] {
+        let size = MemoryLayout<Float16>.stride
+        let source = try data(of: name, type: "F16", valueSize: size, shape: shape)
+        return stride(from: 0, to: source.count, by: size).map {
+            Float(source.loadUnaligned(fromByteOffset: $0, as: Float16.self))
+        }
+    }
+
     /// Returns one tensor's data in place, valid as long as this value or a copy of it lives. The data may be
     /// unaligned, because not every writer of such files pads the header.
-    func bytes(of name: String, shape: [Int]) throws(EmbeddingError) -> UnsafeRawBufferPointer {
+    func data(
+        of name: String, type: String = "F32", valueSize: Int = MemoryLayout<Float>.stride, shape: [Int]
+    ) throws(EmbeddingError) -> UnsafeRawBufferPointer {
         guard let tensor = tensors[name] else { throw fault(name, "is missing") }
-        guard tensor.type == "F32" else { throw fault(name, "has type \(tensor.type) instead of F32") }
+        guard tensor.type == type else { throw fault(name, "has type \(tensor.type) instead of \(type)") }
         guard tensor.shape == shape else { throw fault(name, "has shape \(tensor.shape) instead of \(shape)") }
-        let byteCount = shape.reduce(MemoryLayout<Float>.stride, *)
+        let byteCount = shape.reduce(valueSize, *)
         guard tensor.byteCount == byteCount else {
             throw fault(name, "has \(tensor.byteCount) bytes instead of \(byteCount)")
         }
-        return UnsafeRawBufferPointer(rebasing: file.bytes[tensor.offset..<tensor.offset + byteCount])
+        return UnsafeRawBufferPointer(rebasing: bytes[tensor.offset..<tensor.offset + byteCount])
     }
 
     private func fault(_ name: String, _ problem: String) -> EmbeddingError {
-        EmbeddingError(file: file.path, message: "tensor `\(name)` \(problem)")
+        EmbeddingError(file: path, message: "tensor `\(name)` \(problem)")
     }
 }

@@ -25,6 +25,7 @@ struct NodeRuntime {
     let store: MemoryStore
     let models: NodeModels
     let reranking: NodeReranker
+    private let judge: NodeJudge
     /// Nil for a node that accepts no peers. It has no heartbeats that clients could delay, so its Raft core runs on
     /// their loop, which saves each request two changes of thread.
     private let raftLoops: MultiThreadedEventLoopGroup?
@@ -49,7 +50,7 @@ struct NodeRuntime {
     /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
     init(
         configuration: ServeConfiguration, directory: DataDirectory, store: MemoryStore,
-        models: NodeModels, reranking: NodeReranker, replicated: Configuration?,
+        models: NodeModels, reranking: NodeReranker, judge: NodeJudge, replicated: Configuration?,
         certificates: CertificateReloader, logger: Logger
     ) throws {
         self.configuration = configuration
@@ -57,6 +58,7 @@ struct NodeRuntime {
         self.store = store
         self.models = models
         self.reranking = reranking
+        self.judge = judge
         self.certificates = certificates
         self.logger = logger
         readers = try ReadScheduler(threads: Self.readThreadCount)
@@ -171,6 +173,7 @@ struct NodeRuntime {
             Task { [certificates] in await certificates.run() },
             Task { [leaders, clusterClock] in await leaders.run(node, activity, clock: clusterClock) },
             Task { [reranking] in await reranking.run(activity, logger: logger) },
+            Task { [judge] in await judge.run(activity) },
             Task { await FolderWatch.run(folders) { activity.signal() } },
             Task { await ResourceLimits().monitor(activity, logger: logger) },
             startSigningKeyRefresh(operations.authenticator),
@@ -330,6 +333,7 @@ struct NodeRuntime {
         options.waitForNewModel = { [models, store, activity] in
             await models.waitForNewModel(in: store, waking: activity)
         }
+        options.judge = { [judge] in await judge.judge }
         options.externalModels = { [models] in models.external }
         options.embeddingEnvironment = models.environment
         options.modelHint = { [models, store, isPersonal = configuration.personal != nil] in

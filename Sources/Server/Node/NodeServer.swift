@@ -62,7 +62,7 @@ public final class NodeServer: Sendable {
         let tls = try CertificateReloader(configuration, logger: logger)
         httpOptions.allowsPlain = tls.allowsPlainClients
         var directory = try DataDirectory.open(configuration)
-        let (models, reranking) = try openModels()
+        let (models, reranking, judge) = try openModels()
         let store = try openStore(in: directory, models, connections: httpOptions.connectionsMax)
         let machine = MemoryMachine(store: store)
         let replicated = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
@@ -86,7 +86,7 @@ public final class NodeServer: Sendable {
         let ending = StopSignal(logger: logger)
         let runtime = try NodeRuntime(
             configuration: configuration, directory: directory, store: store, models: models, reranking: reranking,
-            replicated: replicated, certificates: tls, logger: logger)
+            judge: judge, replicated: replicated, certificates: tls, logger: logger)
         let node = try runtime.makeNode(started, machine: machine, ending: ending, logger: logger)
         let files = DataFilesCheck(log: logDisk, storePath: directory.storePath, store: store, ending: ending)
         node.start()
@@ -161,20 +161,26 @@ public final class NodeServer: Sendable {
         return options
     }
 
-    private func openModels() throws -> (NodeModels, NodeReranker) {
+    private func openModels() throws -> (NodeModels, NodeReranker, NodeJudge) {
         let own = try openEmbedder(logger)
         let files = modelFiles(logger)
         let models = NodeModels(own: own, files: files, logger: logger)
         let hasOwn = own is TextEmbedder
         let folders = ModelFolders(environment: ProcessInfo.processInfo.environment)
+        let hasEmbedder: @Sendable () -> Bool = { hasOwn || !files.tags().isEmpty || !models.external.isEmpty }
+        let judge = NodeJudge(
+            directory: {
+                hasEmbedder() && folders.isComplete(.defaultReranker) ? folders.installed(.defaultReranker) : nil
+            },
+            logger: logger)
         let reranking = try NodeReranker {
             NodeReranker.Installed(
-                hasEmbedder: hasOwn || !files.tags().isEmpty || !models.external.isEmpty,
+                hasEmbedder: hasEmbedder(),
                 rerankers: KnownModel.all.filter { $0.role == .reranker && folders.isComplete($0) })
         } open: { [configuration, logger] in
             try configuration.reranker.open(hasEmbedder: $0.hasEmbedder, logger: logger)
         }
-        return (models, reranking)
+        return (models, reranking, judge)
     }
 
     /// - Returns: The address of the Raft listener, or nil for a single-node cluster that cannot be joined.

@@ -26,6 +26,8 @@ public struct OperationOptions: Sendable {
     public var leaseTimer = LeaseTimer()
     /// Returns once an embedding model that was installed a moment ago has loaded, and at once if there is none.
     public var waitForNewModel: @Sendable () async -> Void = {}
+    /// Returns the judge of later facts once it has loaded, or nil if the node lacks its files.
+    public var judge: @Sendable () async -> (any FactJudging)? = { nil }
     /// Names the command that installs the node's missing embedding model, or returns nil.
     public var modelHint: @Sendable () -> String? = { nil }
     /// Returns the external models that the node has loaded.
@@ -75,4 +77,9 @@ public struct OperationOptions: Sendable {
 
     /// Returns 64 bits from the system's random number generator.
     @Sendable public static func systemRandom() -> UInt64 { SystemRandom.next() }
+}
+
+extension OperationOptions {
+    /// Returns nil without waiting if the query has no use for the judge.
+    func judge(for query: RecallQuery) async -> (any FactJudging)? { query.judgedHitCount > 0 ? await judge() : nil }
 }

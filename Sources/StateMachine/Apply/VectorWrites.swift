@@ -86,7 +86,7 @@ extension ApplyContext {
         guard meta.has(.attachedVectorsArePassages) else {
             return try setVector(row, StoredVectors(model: model, bytes: vectors[0]))
         }
-        let passages = vectors.prefix(Passages.vectorsMax).prefix { $0.count == vectors[0].count }
+        let passages = vectors.prefix(Passages.earlierVectorsMax).prefix { $0.count == vectors[0].count }
         try setPassages(row, model: model, PassageVectors(passages.map { $0.withUnsafeBytes(VectorBytes.floats) }))
     }
 

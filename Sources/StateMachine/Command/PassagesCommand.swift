@@ -1,12 +1,20 @@
 /// The encoding of the commands that store one model's passage vectors for several texts.
 protocol PassagesCommand: CommandDefinition {
-    associatedtype Item: CommandBody
+    associatedtype Item: PassagesItem
     var model: String { get }
     var items: [Item] { get }
     init(model: String, items: [Item])
 }
 
+protocol PassagesItem: CommandBody {
+    var passages: PassageVectors { get }
+}
+
 extension PassagesCommand {
+    var requiredLevel: UInt16 {
+        items.contains { $0.passages.count > Passages.earlierVectorsMax } ? FeatureLevel.trustedTime : Self.featureLevel
+    }
+
     package func write(to writer: inout ByteWriter) {
         writer.text(model)
         writer.bodies(items)

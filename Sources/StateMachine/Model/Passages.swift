@@ -8,9 +8,13 @@
 public struct Passages: Sendable {
     /// Content up to this length is one passage.
     package static let shortBytesMax = 900
-    /// The maximum number of passages embedded per memory. If there are more, the embedded ones are spread evenly over
-    /// the content.
-    public static let vectorsMax = 16
+    /// The maximum number of vectors of a text, which is enough for every passage of a memory. If a record has more
+    /// passages, the embedded ones are spread evenly over its text.
+    public static let vectorsMax = 128
+    /// The same below feature level 18. It is also the number of vectors that a write may bring.
+    public static let earlierVectorsMax = 16
+    /// A longer content has more passages than `earlierVectorsMax`.
+    package static let earlierCoveredBytes = lengthBytes + (earlierVectorsMax - 1) * strideBytesMax
 
     private static let lengthBytes = 800
     private static let strideBytesMax = 600
@@ -22,9 +26,11 @@ public struct Passages: Sendable {
     private let title: String
     private let content: String
     /// How many passages cover the content.
-    package let count: Int
+    public let count: Int
+    private let vectorsMax: Int
 
-    public init(title: String, content: String) {
+    public init(title: String, content: String, vectorsMax: Int = Self.vectorsMax) {
+        self.vectorsMax = vectorsMax
         self.title = title
         self.content = content
         let beyond = content.utf8.count - Self.lengthBytes
@@ -34,8 +40,7 @@ public struct Passages: Sendable {
 
     /// The indexes of the passages that are embedded, in ascending order. The first and last are always included.
     package var embedded: [Int] {
-        count <= Self.vectorsMax
-            ? Array(0..<count) : (0..<Self.vectorsMax).map { $0 * (count - 1) / (Self.vectorsMax - 1) }
+        count <= vectorsMax ? Array(0..<count) : (0..<vectorsMax).map { $0 * (count - 1) / (vectorsMax - 1) }
     }
 
     /// The model input for each vector. The first is the whole text, as for a short memory, so that the first vector

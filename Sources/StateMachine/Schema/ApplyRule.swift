@@ -73,4 +73,6 @@ extension ApplyRule {
     static let importLowersOwnRank = trustedTime
     /// The links that a store makes by itself count as the importer's own.
     static let importTakesStoreLinks = trustedTime
+    /// A text can have `Passages.vectorsMax` vectors.
+    package static let everyPassageHasVector = trustedTime
 }

@@ -199,9 +199,9 @@ extension MemoryStore {
         index.enqueue(rows: rows, withFewerThan: 1, of: model)
     }
 
-    /// Queues those of the long memories in `rows` that have at most one vector, so that their passages are embedded.
-    public func enqueueRowsWithoutPassages(_ rows: [Int64], of model: String) {
-        index.enqueue(rows: rows, withFewerThan: 2, of: model)
+    /// Queues those of the long texts in `rows` that have at most `count` vectors, so that their passages are embedded.
+    public func enqueue(_ rows: [Int64], withVectorsAtMost count: Int, of model: String) {
+        index.enqueue(rows: rows, withFewerThan: count + 1, of: model)
     }
 
     // MARK: reports

@@ -18,8 +18,11 @@ struct FleetRankingTests {
         var headers: [(String, String)] = []
 
         init(_ embedding: EmbeddingService? = nil) async throws {
-            single = try APIFixture(embedding: embedding)
-            fleet = try await TestFleet(shards: 3, placing: ["org/b": "s2", "org/b/c": "s3"], embedding: embedding)
+            let judge = ScriptedJudge()
+            single = try APIFixture(embedding: embedding) { $0.judge = { judge } }
+            fleet = try await TestFleet(shards: 3, placing: ["org/b": "s2", "org/b/c": "s3"], embedding: embedding) {
+                $1.judge = { judge }
+            }
         }
 
         /// Returns the responses of the store and of the fleet.
@@ -139,7 +142,7 @@ struct FleetRankingTests {
         let pair = try await Pair(embedding)
         let facts = [
             ("org", "we deploy on Mondays"), ("org/b/c", "we deploy on Tuesdays"),
-            ("org/b/c", "we now deploy on Fridays"),
+            ("org/b/c", "now we deploy each Friday, not on Tuesdays at noon"),
         ]
         for (count, (namespace, text)) in facts.enumerated() {
             pair.advance(seconds: 1)
@@ -147,7 +150,7 @@ struct FleetRankingTests {
                 "/api/v2/remember", "{'content':'\(text)','namespace':'\(namespace)'}")
             expectSame([single, fleet].map { $0["related"]?.arrayValue?.count }, [count, count])
         }
-        let (single, fleet) = try await pair.get("/api/v1/recall?context=deploy+Tuesdays&later_facts=true")
+        let (single, fleet) = try await pair.get("/api/v1/recall?context=on+Tuesdays+we+deploy")
         for answer in [single, fleet] {
             expectSame(
                 answer["memories"]?.arrayValue?.compactMap { $0["content"]?.stringValue }, facts.reversed().map(\.1))

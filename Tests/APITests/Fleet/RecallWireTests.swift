@@ -24,6 +24,7 @@ struct RecallWireTests {
         query.minScore = 0.5
         (query.isPrompt, query.isModelEnglish) = (true, true)
         query.wantsLaterFacts = true
+        query.mayBeReordered = true
         query.isMemoryText = true
         query.omitsSuperseded = true
         query.isModelCentred = true

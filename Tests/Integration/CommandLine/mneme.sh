@@ -49,8 +49,8 @@ test_mneme_shows_related_and_later_facts() {
     mneme remember -n git 'Default branch is now trunk' 2> related
     has "^${id:0:8} " cat related
     python3 -c 'import pty; pty.spawn(["mneme", "recall", "branch main"])' > shown
-    has "^${id:0:8}  [0-9-]{10}  .git.  may be outdated" cat shown
-    [ "$(grep -o 'trunk\|main\|score' shown | xargs)" = 'trunk main' ]
+    has "^${id:0:8}  [0-9-]{10}  .git." cat shown
+    [ "$(grep -o 'trunk\|main\|score' shown | xargs)" = 'main trunk' ]
     has 'score=' mneme recall branch
     mneme remember -n git/fork 'Default branch is next' 2> related
     has 'for every project' cat related

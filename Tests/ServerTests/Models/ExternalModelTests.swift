@@ -53,14 +53,14 @@ import Testing
         }
     }
 
-    @Test func `a model whose cosines are all high is warned of, and centring tells texts apart`() async throws {
+    @Test func `a model whose cosines are all high is centred, and no other is`() async throws {
         try await StandInEndpoint.run { standIn, url in
             try await InProcessCluster.run { endpoints in
                 let cluster = Cluster(nodes: endpoints.map { MemoryClient(endpoints: [$0], options: ClientOptions()) })
                 try await cluster.store("a boat")
-                func use(commonPart: Float, centre: Bool) async throws -> (response: JSONValue, cosines: [Double]) {
+                func use(commonPart: Float) async throws -> (response: JSONValue, cosines: [Double]) {
                     standIn.change { $0 = .init(dimension: 256, commonPart: commonPart) }
-                    let choice: JSONValue = ["name": "stand-in", "endpoint": .string(url), "centre": .bool(centre)]
+                    let choice: JSONValue = ["name": "stand-in", "endpoint": .string(url)]
                     let response = try await cluster.send("PUT", "/cluster/v1/model", choice)
                     try await cluster.wait("the switch", at: "model") { $0["answering"] == response["model"] }
                     var cosines: [Double] = []
@@ -71,16 +71,13 @@ import Testing
                     }
                     return (response, cosines)
                 }
-                #expect(try await use(commonPart: 0, centre: false).response["warning"] == .null)
-                let plain = try await use(commonPart: 3, centre: false)
-                #expect(plain.response["warning"]?.stringValue?.contains("--centre") == true)
-                #expect(plain.cosines[1] > 0.85)
-                let centred = try await use(commonPart: 3, centre: true)
+                #expect(try await use(commonPart: 0).response["model"]?.stringValue?.hasPrefix("stand-in@") == true)
+                let centred = try await use(commonPart: 3)
                 #expect(centred.response["warning"] == .null)
                 #expect(centred.response["model"]?.stringValue?.hasPrefix("stand-in+centred@") == true)
                 #expect(centred.cosines[0] > 0.6)
                 #expect(centred.cosines[1] < 0.3)
-                #expect(try await use(commonPart: 3, centre: false).response["model"] == plain.response["model"])
+                #expect(try await use(commonPart: 3).response["model"] == centred.response["model"])
             }
         }
     }
@@ -96,7 +93,7 @@ import Testing
                         $0.contains { $0.contains("password") } ? StandInEndpoint.error(400, "filtered") : nil
                     }
                 }
-                let choice: JSONValue = ["name": "stand-in", "endpoint": .string(url), "centre": true]
+                let choice: JSONValue = ["name": "stand-in", "endpoint": .string(url)]
                 let response = try await cluster.send("PUT", "/cluster/v1/model", choice)
                 try await cluster.wait("the switch", at: "model") { $0["answering"] == response["model"] }
                 let body = JSONObject([("title", "green apples"), ("content", "green apples")])
@@ -109,7 +106,7 @@ import Testing
         }
     }
 
-    @Test func `a model is chosen in time although the check of its cosines hangs`() async throws {
+    @Test func `a model is refused in time if the check of its cosines hangs`() async throws {
         try await StandInEndpoint.run { standIn, url in
             try await InProcessCluster.run { endpoints in
                 standIn.change {
@@ -119,11 +116,13 @@ import Testing
                     }
                 }
                 var options = ClientOptions()
-                options.callTimeoutMilliseconds = 6_000
+                options.callTimeoutMilliseconds = 30_000
                 let choice = JSONObject([("name", "stand-in"), ("endpoint", .string(url))])
                 let client = MemoryClient(endpoints: endpoints, options: options)
-                let response = try await client.document("PUT", "/cluster/v1/model", body: choice)
-                #expect(response["model"]?.stringValue?.hasPrefix("stand-in@") == true)
+                let refusal = await #expect(throws: ClientError.self) {
+                    try await client.document("PUT", "/cluster/v1/model", body: choice)
+                }
+                #expect("\(refusal as Any)".contains("Nothing was changed"))
             }
         }
     }

@@ -31,7 +31,7 @@ import Testing
             var ranks: [Int64: Double] = [:]
             try scorer.with(words, averageLength: 9) { () throws(StoreError) in
                 try reader.eachMatch(of: PhraseQuery(groups: words.map(\.forms))) { (row, counts) throws(StoreError) in
-                    ranks[row] = scorer.rank(counts, length: try reader.textLength(of: row, known: nil))
+                    ranks[row] = scorer.match(counts, length: try reader.textLength(of: row, known: nil)).rank
                     return true
                 }
             }

@@ -136,7 +136,8 @@ import struct RaftCore.SplitMix64
                 let view = reader.index.view()
                 let filter = RowFilter(query, now: time(0), directory: view.directory)
                 let near = (0..<8).map { Int64(100 * $0 + round + 1) }
-                return try reader.wordScores(query, view, filter, wanted: 2, rareOnesSuffice: true, near: near).ranks
+                return try reader.wordScores(query, view, filter, wanted: 2, rareOnesSuffice: true, near: near).matches
+                    .mapValues(\.rank)
             }
         }
         #expect(found > 100)

@@ -117,7 +117,7 @@ import struct RaftCore.SplitMix64
         try compare(seed: 1, cacheBytes: 64 << 20)
     }
 
-    @Test func `a fact is dated anew when a recall promotes it, which keeps its version`() throws {
+    @Test func `a recall that promotes a fact does not make it the later one`() throws {
         let test = try store(cacheBytes: 1 << 20)
         let texts = ["The sea wall is red", "The sea wall is blue"]
         for (offset, text) in texts.enumerated() {
@@ -137,7 +137,7 @@ import struct RaftCore.SplitMix64
         try test.apply([envelope(.touch(touch))])
         let cached = try laterIDs()
         test.store.index.rowTexts.removeAll()
-        #expect(cached == ["m0"])
+        #expect(cached == ["m1"])
         #expect(try laterIDs() == cached)
     }
 
@@ -209,7 +209,8 @@ import struct RaftCore.SplitMix64
                 var query = RecallQuery(context: "walk 10:30 港口")
                 let (view, _) = try reader.prepare(&query, now: time(0))
                 let filter = reader.narrowedFilter(for: query, view, now: time(0))
-                return try reader.wordScores(query, view, filter, wanted: 5, rareOnesSuffice: true, near: near).ranks
+                return try reader.wordScores(query, view, filter, wanted: 5, rareOnesSuffice: true, near: near).matches
+                    .mapValues(\.rank)
             }
         }
         #expect(ranks[0].count > 100)
@@ -282,7 +283,7 @@ import struct RaftCore.SplitMix64
                 let filter = RowFilter(query, now: time(0), directory: view.directory)
                 for reader in [all, all.restricted(to: Self.key)] {
                     let found = try reader.wordScores(query, view, filter, wanted: 9, rareOnesSuffice: true, near: [])
-                    #expect(found.ranks.count == 2)
+                    #expect(found.matches.count == 2)
                 }
                 return takeSteps(all.database)
             }

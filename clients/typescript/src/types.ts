@@ -133,7 +133,10 @@ export interface RecallOptions extends SearchOptions {
   touch?: boolean;
   /** Omits memories with a lower `relevance`. 0.33 suits the default model. */
   minScore?: number;
-  /** Shows a fact with the later ones that may have replaced it. */
+  /**
+   * By default, a later fact that probably replaces the best match goes first. True also adds later facts that resemble
+   * any match, and false keeps the order of the scores.
+   */
   laterFacts?: boolean;
   /** Adds each memory's best passage, which also replaces a text that does not fit `budgetTokens`. */
   snippet?: boolean;
@@ -190,7 +193,7 @@ export interface ScoredMemory extends FoundMemory {
   score: number;
   /** With `minScore`: how closely the memory is related to the query, from 0 to 1. */
   relevance?: number;
-  /** With `laterFacts`: the id of a later fact that may have replaced this one. */
+  /** The id of a later fact that may have replaced this one. */
   followedBy?: string;
   /** With `snippet`: the passage that best matches the query, or all of a short text. */
   snippet?: string;

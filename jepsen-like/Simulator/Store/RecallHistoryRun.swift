@@ -12,6 +12,11 @@ public struct RecallHistoryRun {
     private static let namespaces = ["global", "a", "a/b", "a/b/c", "ab", "d/e", "f", "caf\u{E9}", "cafe\u{301}"]
     private static let words = ["lamp", "lamps", "door", "river", "stone", "cloud", "paint", "painted", "door-stone"]
 
+    /// Takes a longer text for a change, and is unsure of one that is a little shorter.
+    private struct LengthJudge: FactJudging {
+        func logit(of later: String, replacing earlier: String) -> Float { Float(later.count - earlier.count) }
+    }
+
     private let store: MemoryStore
     private let reference: MemoryStore
     private var random: SplitMix64
@@ -90,9 +95,12 @@ public struct RecallHistoryRun {
     }
 
     private mutating func newMemory(in namespace: String) -> StoreCommand {
-        StoreCommand(
+        let content = text()
+        // A text that is its own title is a fact.
+        let title = random.pick([content, "title \(random.next(below: 6))"])
+        return StoreCommand(
             id: "memory-\(index)", tier: random.pick([.short, .mid]), namespace: namespace,
-            title: "title \(random.next(below: 6))", content: text(), tags: [], priority: 5, confidence: 1,
+            title: title, content: content, tags: [], priority: 5, confidence: 1,
             source: "api", at: now,
             expiresAt: Timestamp.text(nanoseconds: nanoseconds + random.pick([20, 1_000]) * 1_000_000_000),
             metadata: "{}")
@@ -107,11 +115,11 @@ public struct RecallHistoryRun {
         query.reach = random.pick([.ancestors, .ancestors, .exact, .subtree, .project])
         if random.next(below: 2) == 0 { query.vector = vector() }
         query.minScore = random.pick([nil, nil, RecallQuery.usualMinScore])
-        query.wantsLaterFacts = random.next(below: 4) == 0
+        query.wantsLaterFacts = random.pick([nil, nil, true, false])
         let patterns: [String]? = random.pick([nil, nil, nil, ["a/**"], ["f", query.namespace ?? "ab"]])
         let readable = patterns.flatMap { NamespaceSet(.read, by: $0.map { Grant(.read, in: $0) }) }
         let read = { [now] (reader: StoreReader) throws(StoreError) in
-            (reader.reflectedIndex, try reader.restricted(to: readable).recall(query, now: now))
+            (reader.reflectedIndex, try reader.restricted(to: readable).recall(query, judge: LengthJudge(), now: now))
         }
         let reach = RecallReach(query, readable: readable)
         let immediate = try random.pick([reach, nil]).flatMap { try store.readIfIdle(within: $0, read) }

@@ -116,7 +116,7 @@ struct RecallCommand: AsyncParsableCommand {
             quotes: snippet || isForPerson)
         manner.minScore = minScore
         manner.includesSuperseded = true
-        manner.addsLaterFacts = laterFacts ?? (ranking ?? "default" == "default")
+        manner.addsLaterFacts = laterFacts ?? (ranking ?? "default" == "default" ? true : nil)
         manner.utcOffsetMinutes = SystemText.utcOffsetMinutes()
         let page = try await client.memoryClient().recall(
             context, filter, budgetTokens: budgetTokens, manner: manner, consistency: read.consistency)

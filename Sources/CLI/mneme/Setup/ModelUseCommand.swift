@@ -29,8 +29,6 @@ struct ModelUseCommand: AsyncParsableCommand {
     var documentPrefix: String?
     @Option(help: "Send longer texts to the endpoint in pieces, 64 to 32768. (default: 1024)")
     var maxInputBytes: Int?
-    @Flag(help: "Subtract what all vectors share, for an external model whose cosines are all high.")
-    var centre = false
     @Flag(help: "Continue even if some nodes lack the model. They use keyword recall until they have it.")
     var force = false
     @OptionGroup var change: ChangeArguments
@@ -42,7 +40,6 @@ struct ModelUseCommand: AsyncParsableCommand {
         body["query_prefix"] = queryPrefix.map(JSONValue.string)
         body["document_prefix"] = documentPrefix.map(JSONValue.string)
         body["max_input_bytes"] = maxInputBytes.map { .integer(Int64($0)) }
-        if centre { body["centre"] = true }
         let response = try await client.document("PUT", "/cluster/v1/model", body: body)
         let tag = response["model"]?.stringValue ?? name
         if let warning = response["warning"]?.stringValue { Console.error("warning: \(warning)") }

@@ -34,8 +34,7 @@ enum ModelRoutes {
             model.queryPrefix = try fields.optionalText("query_prefix") ?? ""
             model.documentPrefix = try fields.optionalText("document_prefix") ?? ""
             model.inputBytesMax = try fields.optionalUnsigned("max_input_bytes") ?? model.inputBytesMax
-            let isCentred = try fields.optionalBool("centre") ?? false
-            found = try await call.admin.useModel(model, isCentred: isCentred, call.caller)
+            found = try await call.admin.useModel(model, call.caller)
         } else if let setting = Shapes.endpointSettings.names.first(where: { fields.present($0) != nil }) {
             throw APIFailure.badRequest("\(setting) applies only to an external model; also give its endpoint")
         } else {
@@ -110,7 +109,6 @@ private enum Shapes {
     static let endpointSettings: Shape = [
         "query_prefix?": .text, "document_prefix?": .text,
         "max_input_bytes?": .count.described("Longer texts are sent in pieces. The default is 1024."),
-        "centre?": .flag.described("Subtract what all vectors share, for a model whose cosines are all high."),
     ]
 
     static let modelChange = Shape.object([

@@ -50,7 +50,7 @@ extension Shape {
         "score": .number, "explain?": scoreParts, "snippet?": .text,
         "relevance?": .number.described("How closely it is related to the query, from 0 to 1. Only with `min_score`."),
         "content_truncated?": .flag.described("The content is only the snippet, to fit the token budget."),
-        "followed_by?": .text.described("A later fact that may have replaced this one. Only with `later_facts`."),
+        "followed_by?": .text.described("A later fact that may have replaced this one."),
         "superseded_by?": .text.described("The current memory, if this one is superseded."),
         "supersedes?": .text.described("The superseded match whose place and score this memory has taken."),
     ]).named("ScoredMemory")

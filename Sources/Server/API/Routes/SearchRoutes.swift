@@ -135,7 +135,9 @@ private enum Shapes {
             .described("Omit memories with a lower `relevance`. \(RecallQuery.usualMinScore) suits the default model."),
         "rerank?": .flag.described("Whether to rerank the best candidates. The default depends on the node."),
         "snippet?": .flag.described("Include the best-matching passage of each memory."),
-        "later_facts?": .flag.described("Show a short remembered fact with later ones that may have replaced it."),
+        "later_facts?": .flag.described(
+            "By default, a later fact that probably replaces the best hit goes first. True also adds later facts that "
+                + "resemble any hit, and false keeps the order of the scores."),
         "superseded?": .flag.described(
             "If false, a corrected memory is left out, and only its correction is returned."),
         "all_shards?": .flag.described("In a fleet, ask every shard in reach instead of those that its index chooses."),

@@ -78,7 +78,7 @@ struct ProjectRecall {
         var other = query
         other.reach = .exact
         other.limit = Self.conversationsMax
-        other.wantsLaterFacts = nil
+        other.wantsLaterFacts = false
         other.minScore = max(best, RecallQuery.usualMinScore)
         var said: [RecallHit] = []
         for name in [project, ProjectTools.sharedParent(of: project)].compactMap({ $0 }) {

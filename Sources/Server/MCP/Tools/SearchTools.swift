@@ -22,7 +22,7 @@ enum SearchTools {
             .flag("explain", "Return JSON with each score's components.").advanced,
             .optionalFlag("rerank", "Rerank the best hits with a model: slower, more exact.").advanced,
             .minScore.advanced,
-            .flag("later_facts", "Add later facts that may replace a hit.").advanced,
+            .optionalFlag("later_facts", "Add later facts that resemble a hit.").advanced,
             .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree, .filter.advanced,
         ]
     ) { call in

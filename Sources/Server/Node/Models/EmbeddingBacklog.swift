@@ -33,6 +33,8 @@ struct EmbeddingBacklog: Sendable {
 
     /// The current leader's progress. It is not replicated, so a new leader starts over.
     private struct Progress {
+        /// The level at which the rows were scanned. A higher one may allow more vectors for each.
+        var featureLevel: UInt16?
         /// For each model whose scan for rows without a vector is done: the next row of the scan for long memories, or
         /// nil once that has finished too.
         var longRows: [String: Int64?] = [:]
@@ -85,6 +87,8 @@ struct EmbeddingBacklog: Sendable {
     /// Embeds one batch for each model, so that new memories get vectors even during a model change.
     /// - Returns: whether there may be more to do.
     private func round(_ progress: inout Progress, _ threads: NIOThreadPool) async throws -> Bool {
+        let level = store.featureLevel()
+        if progress.featureLevel != level { progress = Progress(featureLevel: level) }
         let status = store.modelState()
         var isBusy = false
         var completeTags = [String]()
@@ -122,7 +126,7 @@ struct EmbeddingBacklog: Sendable {
         return try await dropUnused(&progress) || isBusy
     }
 
-    /// Queues every row that has no vector of this model. Reads must not run on the low-priority embedding threads: a
+    /// Queues every row that lacks vectors of this model. Reads must not run on the low-priority embedding threads: a
     /// read may have to commit the apply queue's transaction, which would then wait for those threads.
     private func scanAllRows(_ tag: String, _ progress: inout Progress) async throws {
         _ = store.takeRowsWithoutVectorOverflow(of: tag)
@@ -131,6 +135,8 @@ struct EmbeddingBacklog: Sendable {
                 + reader.refusedRows(of: tag, limit: RefusalRetries.countMax)
         }
         store.enqueueRowsWithoutVector(rows, of: tag)
+        let partly = try await service.read { (reader) throws(StoreError) in try reader.partlyEmbeddedRows(of: tag) }
+        store.enqueue(partly, withVectorsAtMost: Passages.earlierVectorsMax, of: tag)
         progress.longRows[tag] = 0
     }
 
@@ -141,7 +147,7 @@ struct EmbeddingBacklog: Sendable {
         guard let first = progress.longRows[tag] ?? nil else { return false }
         let range = first..<first + Self.scanStepRows
         let rows = try await service.read { (reader) throws(StoreError) in try reader.longRows(in: range) }
-        store.enqueueRowsWithoutPassages(rows ?? [], of: tag)
+        store.enqueue(rows ?? [], withVectorsAtMost: 1, of: tag)
         progress.longRows.updateValue(rows == nil ? nil : range.upperBound, forKey: tag)
         return true
     }

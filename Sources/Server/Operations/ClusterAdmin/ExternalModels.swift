@@ -9,7 +9,7 @@ extension ClusterAdmin {
     private static let firstAnswerMilliseconds = 8_000
     /// The thresholds of recall and of the duplicate check assume that unrelated texts have a lower cosine.
     private static let unrelatedCosineMax: Float = 0.3
-    /// Few enough for one request to an endpoint that is slow or limits its batches.
+    /// Few enough for a slow endpoint.
     private static let unrelatedTexts = CommonDirection.texts.prefix(4)
     private static let checkTime = Duration.seconds(2)
     private static let inputBytes = 64...32_768
@@ -20,68 +20,68 @@ extension ClusterAdmin {
 
     /// Switches the cluster to a model behind an OpenAI-compatible endpoint, once this node has had a vector from it.
     /// If the cluster has already chosen that model, its vectors are kept, and only the way to reach it changes.
-    /// - Parameters:
-    ///   - requested: The endpoint, the name and the settings. The other fields are filled in.
-    ///   - isCentred: Whether to subtract what all its vectors have in common.
+    /// A model whose cosines are all high is centred.
+    /// - Parameter requested: The endpoint, the name and the settings. The other fields are filled in.
     public func useModel(
-        _ requested: ExternalModel, isCentred: Bool = false, _ caller: Caller
+        _ requested: ExternalModel, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
         try caller.authorize(.admin)
         try operations.fleetView.requireRoot(caller)
         var model = try Self.validated(requested)
-        // A shard that cannot centre would compare its plain vectors with the centred ones.
-        if isCentred { try await FleetCoordinator(operations).requireSupportedShards() }
         guard let environment = operations.options.embeddingEnvironment else {
             let reason = "embeddings are off on this node; restart it without --no-embeddings and MNEME_EMBEDDINGS=off"
             throw OperationError(.conflict(reason))
         }
         try await operations.barrier(.linearizable, caller)
-        try await identify(&model, environment, caller)
-        let cosine = isCentred ? nil : await unrelatedCosine(of: model, environment, caller)
-        let same = await service.status().models.external.first {
+        let endpoint = EmbeddingEndpoint(url: model.endpoint, name: model.name, environment: environment)
+        // A closed endpoint keeps no connection.
+        await endpoint.close()
+        let deadline =
+            ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds))
+        try await Self.identify(&model, at: endpoint, until: deadline)
+        let known = await service.status().models.external.filter {
             ($0.name, $0.queryPrefix, $0.documentPrefix) == (model.name, model.queryPrefix, model.documentPrefix)
-                && $0.isCentred == isCentred && ExternalEmbedder.isSameModel($0.fingerprint, model.fingerprint)
+                && ExternalEmbedder.isSameModel($0.fingerprint, model.fingerprint)
         }
+        var isCentred = known.contains(where: \.isCentred)
+        if !isCentred {
+            isCentred =
+                try await Self.unrelatedCosine(of: model, at: endpoint, until: deadline) > Self.unrelatedCosineMax
+        }
+        // A shard that cannot centre would compare its plain vectors with the centred ones.
+        if isCentred { try await FleetCoordinator(operations).requireSupportedShards() }
+        let same = known.first { $0.isCentred == isCentred }
         model.fingerprint = same?.fingerprint ?? model.fingerprint
         model.tag = same?.tag ?? Self.tag(of: model, isCentred: isCentred)
         let found = try await operations.submitCounting(
             .model(.choice(.external(model))), caller, needs: .admin, at: operations.now())
-        let warnings = [
-            found.value > 0 ? await memoryWarning(dimension: model.vectorModel.dimension) : nil,
-            cosine.flatMap(Self.warning(ofUnrelatedCosine:)),
-        ]
-        let warning = warnings.compactMap(\.self).joined(separator: ". ").nonEmpty
+        let warning = found.value > 0 ? await memoryWarning(dimension: model.vectorModel.dimension) : nil
         return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0, warning: warning))
     }
 
-    /// Returns the mean cosine of some unrelated texts, or nil if the one request for them fails.
-    private func unrelatedCosine(
-        of model: ExternalModel, _ environment: [String: String], _ caller: Caller
-    ) async -> Float? {
-        let endpoint = EmbeddingEndpoint(url: model.endpoint, name: model.name, environment: environment)
-        // A closed endpoint keeps no connection.
-        await endpoint.close()
-        // The choice itself needs the rest of the caller's time.
-        let time = Duration.milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds) / 2)
-        let inputs = Self.unrelatedTexts.map { model.documentPrefix + $0 }
-        let vectors: [[Float]]
-        do { vectors = try await endpoint.embed(inputs, isCheck: true, within: time).vectors.compactMap(\.self) } catch
-        {
-            operations.options.logger.notice(
-                "the cosines of the model \(model.name.escapedLine) were not checked: \(error.text)")
-            return nil
+    /// Returns the mean cosine of some unrelated texts. Each has its own request, because an endpoint may take no more.
+    private static func unrelatedCosine(
+        of model: ExternalModel, at endpoint: EmbeddingEndpoint, until deadline: ContinuousClock.Instant
+    ) async throws(OperationError) -> Float {
+        var vectors: [[Float]] = []
+        for text in unrelatedTexts {
+            do {
+                let answer = try await endpoint.embed(
+                    [model.documentPrefix + text], isCheck: true, within: deadline - .now)
+                vectors += answer.vectors.compactMap(\.self)
+            } catch {
+                throw unusable(model, because: error.text)
+            }
         }
         let cosines = vectors.indices.flatMap { index in
             vectors[..<index].map { zip($0, vectors[index]).map(*).reduce(0, +) }
         }
-        return cosines.isEmpty ? nil : cosines.reduce(0, +) / Float(cosines.count)
+        return cosines.reduce(0, +) / Float(max(1, cosines.count))
     }
 
-    private static func warning(ofUnrelatedCosine cosine: Float) -> String? {
-        guard cosine > unrelatedCosineMax else { return nil }
-        return "This model gives unrelated texts a cosine of \((cosine * 100).rounded() / 100), so the prompt hook, "
-            + "min_score and the duplicate check will take them for related ones. To correct that, choose it again with "
-            + "--centre, or in a request with \"centre\": true"
+    private static func unusable(_ model: ExternalModel, because reason: String) -> OperationError {
+        OperationError(
+            .conflict("the embedding endpoint \(model.endpoint) cannot be used: \(reason). Nothing was changed"))
     }
 
     private static func validated(_ requested: ExternalModel) throws(OperationError) -> ExternalModel {
@@ -104,19 +104,12 @@ extension ClusterAdmin {
     }
 
     /// Asks the endpoint for the model's fingerprint, which also gives its dimension.
-    private func identify(
-        _ model: inout ExternalModel, _ environment: [String: String], _ caller: Caller
+    private static func identify(
+        _ model: inout ExternalModel, at endpoint: EmbeddingEndpoint, until deadline: ContinuousClock.Instant
     ) async throws(OperationError) {
-        let url = model.endpoint
-        func unusable(_ reason: String) -> OperationError {
-            OperationError(.conflict("the embedding endpoint \(url) cannot be used: \(reason). Nothing was changed"))
-        }
-        let endpoint = EmbeddingEndpoint(url: url, name: model.name, environment: environment)
-        // A closed endpoint keeps no connection.
-        await endpoint.close()
-        let time = Duration.milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds))
+        func unusable(_ reason: String) -> OperationError { Self.unusable(model, because: reason) }
         let answer: EmbeddingEndpoint.Answer
-        do { answer = try await endpoint.fingerprint(within: time) } catch {
+        do { answer = try await endpoint.fingerprint(within: deadline - .now) } catch {
             throw unusable(error.text + (error.kind == .timedOut ? ", and try again if it was loading the model" : ""))
         }
         let dimensionMax = CommandLimits.vectorBytesMax / 4

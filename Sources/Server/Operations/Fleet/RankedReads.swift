@@ -40,8 +40,9 @@ struct RecallCall: ShardCall {
     var basis: RankingBasis?
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Stamped<RecallResult> {
-        try await operations.part(of: query, vector, caller) { (reader, query, now) throws(StoreError) in
-            try reader.ranking(by: basis).recall(query, now: now)
+        let judge = await operations.options.judge(for: query)
+        return try await operations.part(of: query, vector, caller) { (reader, query, now) throws(StoreError) in
+            try reader.ranking(by: basis).recall(query, judge: judge, now: now)
         }
     }
 }

@@ -17,16 +17,19 @@ extension MemoryOperations {
     private static let waitMillisecondsMax = 1_500
 
     /// Embeds a text that is about to be remembered. The search for related memories finds the result in the cache.
-    /// - Returns: Nil if there is no model, or if it fails or is slow.
+    /// - Returns: Nil if there is no model, or if it fails or is slow. A text with many passages gets no vectors here,
+    ///   so that its writer does not wait for them.
     func embedBeforeWriting(_ input: CreateInput, _ caller: Caller) async -> EmbeddedPassages? {
         guard let embedding else { return nil }
-        let texts = Passages(title: input.title, content: input.content).textsWithoutFirstTitle
+        let passages = Passages(title: input.title, content: input.content)
+        let isForBacklog = passages.count > Passages.earlierVectorsMax
+        let texts = isForBacklog ? [input.content] : passages.textsWithoutFirstTitle
         let start = ContinuousClock.now
         let found = await withTimeLimit(of: caller) { deadline in
             await embedding.embedOnDemand(texts, until: deadline)
         }
         let vectors = texts.compactMap { found?[$0] }
-        if vectors.count == texts.count { return (embedding.model.tag, vectors) }
+        if vectors.count == texts.count { return (embedding.model.tag, isForBacklog ? [] : vectors) }
         embedding.external?.noteFailure(toEmbed: input.content, after: .now - start)
         return nil
     }

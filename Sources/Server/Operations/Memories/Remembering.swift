@@ -115,7 +115,7 @@ extension MemoryOperations {
     }
 
     private func attachment(_ embedded: EmbeddedPassages?, to text: TextDigest) -> TextVectors? {
-        guard let embedded else { return nil }
+        guard let embedded, !embedded.vectors.isEmpty else { return nil }
         return TextVectors(
             model: embedded.model, entries: embedded.vectors.map { .init(text: text, vector: VectorBytes.bytes($0)) })
     }

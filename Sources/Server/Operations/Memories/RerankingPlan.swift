@@ -21,6 +21,7 @@ struct RerankingPlan {
     func candidateQuery(for query: RecallQuery) -> RecallQuery {
         var wide = query
         wide.isForReranking = true
+        wide.mayBeReordered = true
         wide.budgetTokens = nil
         if countMax > 0 {
             wide.limit = max(query.limit, countMax + Self.spareCandidates)

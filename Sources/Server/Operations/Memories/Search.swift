@@ -147,11 +147,12 @@ extension MemoryOperations {
         try await read(within: ShardReach(requested), caller) { (caller) throws(OperationError) in
             let query = try await embedded(requested, recentContext: recentContext, by: embedding)
             let reach = RecallReach(query, readable: caller.readableNamespaces)
+            let judge = await options.judge(for: query)
             let found = try await semanticQuery("recall", by: embedding, caller, reach: reach) {
                 (reader, late, now) throws(StoreError) in
                 var query = query
                 query.late = late
-                return try reader.recall(query, now: now.text)
+                return try reader.recall(query, judge: judge, now: now.text)
             }
             return (found, 0)
         } acrossShards: { () throws(OperationError) in

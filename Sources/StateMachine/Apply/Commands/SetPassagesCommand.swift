@@ -4,7 +4,7 @@ public struct SetPassagesCommand: PassagesCommand {
     static let featureLevel = FeatureLevel.embeddingModels
 
     /// The passage vectors of one memory.
-    public struct Item: CommandBody {
+    public struct Item: PassagesItem {
         /// The memory's id.
         package var id: String
         /// The digest of the whole text that the vectors were computed from.

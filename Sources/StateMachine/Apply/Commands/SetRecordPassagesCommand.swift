@@ -5,7 +5,7 @@ public struct SetRecordPassagesCommand: PassagesCommand {
     static let featureLevel = FeatureLevel.records
 
     /// The passage vectors of one record.
-    public struct Item: CommandBody {
+    public struct Item: PassagesItem {
         package var version: Int64
         var passages: PassageVectors
 

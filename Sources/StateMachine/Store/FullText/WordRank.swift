@@ -16,6 +16,21 @@ final class WordRank {
         /// The score of one occurrence in a row of average length (the IDF).
         var weight: Double
     }
+    /// How well a text matches the terms. The better match has the higher rank.
+    struct Match: Comparable {
+        /// The BM25 score.
+        var rank = 0.0
+        /// The sum of the weights of the terms that the text has, however often.
+        var weight = 0.0
+
+        mutating func add(weight: Double, occurrences: Int, damping: Double) {
+            guard occurrences > 0 else { return }
+            rank += WordRank.rank(weight: weight, occurrences: occurrences, damping: damping)
+            self.weight += weight
+        }
+
+        static func < (left: Match, right: Match) -> Bool { left.rank < right.rank }
+    }
     /// The BM25 parameters k1 (term frequency saturation) and b (length normalization). FTS5 uses 0.75 for b, and so
     /// prefers a short, unrelated row to a long one that has the requested number.
     private static let saturation = 1.2
@@ -32,6 +47,9 @@ final class WordRank {
     /// The cost of reading texts so far, in bytes. It includes phrase comparisons, because every token of a text could
     /// start a long phrase.
     var readingCost: Int { bytesRead + (counts?.comparisons ?? 0) }
+
+    /// The match of the text that was read last. SQL returns only its rank.
+    private(set) var lastMatch = Match()
 
     /// - Parameter segmenter: the tokenizer of the connection's full-text index.
     init(_ segmenter: TextSegmenter) { self.segmenter = segmenter }
@@ -92,10 +110,10 @@ final class WordRank {
 
     /// Scores the counted frequencies, then clears the counter and stores it for the next text.
     private func rank(keeping counts: inout PhraseCounts) -> Double {
-        let sum = rank(counts.occurrences, length: counts.length)
+        lastMatch = match(counts.occurrences, length: counts.length)
         counts.clear()
         self.counts = counts
-        return sum
+        return lastMatch.rank
     }
 
     private func takeCounts() -> PhraseCounts {
@@ -114,10 +132,10 @@ final class WordRank {
     }
 
     /// Scores a row of `length` tokens from the frequency of each term.
-    func rank(_ occurrences: [Int], length: Int) -> Double {
+    func match(_ occurrences: [Int], length: Int) -> Match {
         let damping = Self.damping(length: length, average: averageLength)
-        return words.indices.reduce(0) { sum, term in
-            sum + Self.rank(weight: words[term].weight, occurrences: occurrences[term], damping: damping)
+        return words.indices.reduce(into: Match()) { match, term in
+            match.add(weight: words[term].weight, occurrences: occurrences[term], damping: damping)
         }
     }
 

@@ -14,6 +14,23 @@ extension StoreReader {
             [.integer(range.lowerBound), .integer(range.upperBound), .integer(Int64(Passages.shortBytesMax))])
     }
 
+    /// Returns the `VectorRow` of each text that was embedded below feature level 18, and has passages without a vector.
+    public func partlyEmbeddedRows(of model: String) throws(StoreError) -> [Int64] {
+        guard database.has(.everyPassageHasVector) else { return [] }
+        let coveredBytes = Int64(Passages.earlierCoveredBytes)
+        var found = try rows(
+            """
+            SELECT row FROM passages JOIN record_texts ON version = -row
+            WHERE row < 0 AND model = ?1 AND count = ?2 AND length(CAST(text AS BLOB)) > ?3
+            """, [.text(model), .integer(Int64(Passages.earlierVectorsMax)), .integer(coveredBytes)])
+        let slots = index.withVectors(of: model) { kept, _ in kept.vectors.slots }
+        for row in slots?.rows(withVectorCount: Passages.earlierVectorsMax) ?? [] {
+            let sql = "SELECT row FROM memories WHERE row = ?1 AND length(CAST(content AS BLOB)) > ?2"
+            found += try rows(sql, [.integer(row), .integer(coveredBytes)])
+        }
+        return found
+    }
+
     /// Returns the next command that drops vectors of a model not in `kept`, or nil if there are none left.
     public func dropStep(keeping kept: Set<String>) throws(StoreError) -> ModelStepCommand? {
         let limit = Int64(ModelStepCommand.rowsMax)

@@ -10,8 +10,6 @@ struct ConversationBonus {
     private static let nearbyGapFraction = 0.3
     /// A hit with a lower score barely matches, and raises no other.
     private static let matchMin = 0.2
-    /// A name with fewer hits may be a label, as in `Decision: …`.
-    fileprivate static let participantHitsMin = 3
 
     private let hits: [RecallHit]
     private let speakers: [String?]
@@ -48,9 +46,8 @@ struct ConversationBonus {
     /// Notes get none, because those that are stored together are seldom about one subject.
     private func nearbyBonuses() -> [Double] {
         var bonuses = hits.map { _ in 0.0 }
-        let counts = Dictionary(speakers.compactMap { $0.map { ($0, 1) } }, uniquingKeysWith: +)
-        let participants = Set(counts.filter { $0.value >= Self.participantHitsMin }.keys)
-        guard participants.count > 1 else { return bonuses }
+        let participants = ConversationTurns.participants(among: speakers)
+        guard !participants.isEmpty else { return bonuses }
         let isTurn = speakers.map { $0.map(participants.contains) ?? false }
         for (earlier, later, _) in pairs
         where isTurn[earlier] && isTurn[later]
@@ -91,7 +88,7 @@ extension StoreReader {
     private func mayGetBonus(_ candidates: [RecallCandidate], _ query: RecallQuery) throws(StoreError) -> Bool {
         guard let settled = snapshotRowCache else { return true }
         let possibleTurns = candidates.filter { settled[$0.row]?.isPlainNote != true }
-        guard possibleTurns.count < 2 * ConversationBonus.participantHitsMin else { return true }
+        guard possibleTurns.count < 2 * ConversationTurns.participantTurnsMin else { return true }
         var speakers: [String] = []
         for candidate in possibleTurns {
             guard let memory = try memoryIfPresent(row: candidate.row) else { continue }

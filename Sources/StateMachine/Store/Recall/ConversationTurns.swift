@@ -23,6 +23,19 @@ enum ConversationTurns {
     /// A memory stored more than this many seconds after a turn is not a reply to it.
     private static let replySecondsMax: Int64 = 3_600
 
+    /// A name with fewer turns may be a label, as in `Decision: …`.
+    static let participantTurnsMin = 3
+
+    /// Returns the speakers who take part in a conversation. There are none, or at least two.
+    static func participants(among speakers: [String?]) -> Set<String> {
+        let counts = Dictionary(speakers.compactMap { $0.map { ($0, 1) } }, uniquingKeysWith: +)
+        let participants = Set(counts.filter { $0.value >= participantTurnsMin }.keys)
+        return participants.count > 1 ? participants : []
+    }
+
+    /// Whether a word of the question, other than its first, looks like a name.
+    static func hasName(_ question: String) -> Bool { !names(among: words(of: question.prefix(1_000))).isEmpty }
+
     /// Returns, for each memory, whether its speaker is named in the query.
     ///
     /// Speakers are taken from the start of the content. Titles are used only if no content matches, because the title

@@ -7,6 +7,9 @@ struct DefaultScoring {
     private typealias Bounds = StoreReader.Bounds
     private typealias Weights = StoreReader.Weights
 
+    /// The least difference between two scores that rounding keeps.
+    private static let leadOfFirst = 0.001
+
     private let blend: ScoreBlend
     private let view: RecallView
     private let filter: RowFilter
@@ -38,11 +41,11 @@ struct DefaultScoring {
     /// - Parameter cosine: nil if it is not known yet.
     /// - Returns: the row's position among the candidates.
     @discardableResult
-    mutating func add(_ row: Int64, textRank: Double? = nil, cosine: Float? = nil) -> Int {
+    mutating func add(_ row: Int64, match: WordRank.Match? = nil, cosine: Float? = nil) -> Int {
         if let known = positions[IntegerKey(row)] { return known }
         var candidate = RecallCandidate(row: row, score: 0)
         if query.wantsSequence { candidate.previous = view.directory.packed(row)?.previous }
-        candidate.parts.textRank = textRank
+        candidate.parts.textRank = match?.rank
         if let vector {
             let nearest = view.nearestPassage(of: row, to: vector)
             candidate.parts.cosine = (cosine ?? nearest?.cosine).map { Double($0) }
@@ -54,7 +57,7 @@ struct DefaultScoring {
             }
             candidate.parts.meaning = blend.meaning(cosine: corrected)
         }
-        candidate.parts.words = blend.words(rank: textRank, meaning: candidate.parts.meaning)
+        candidate.parts.words = blend.words(match, meaning: candidate.parts.meaning)
         candidate.score = candidate.parts.meaning + candidate.parts.words
         positions[IntegerKey(row)] = candidates.count
         candidates.append(candidate)
@@ -68,6 +71,8 @@ struct DefaultScoring {
     ) throws(StoreError) -> [RecallCandidate] {
         var order = candidates.indices.map { SortKey(candidates[$0], at: $0) }
         order.sort()
+        // Outside a conversation, a row's neighbours must not lift it into first place.
+        let scoreMax = blend.usesCoverage ? (order.first?.score ?? 0) - Self.leadOfFirst : .infinity
         let leading = Array(order.prefix(query.hasBonuses ? Bounds.neighboured : 0))
         var isIncluded = [Bool](repeating: true, count: candidates.count)
         isIncluded += repeatElement(false, count: 2 * Bounds.neighbourDistance * leading.count)
@@ -81,7 +86,7 @@ struct DefaultScoring {
                     packed = view.directory.packed(row)
                     guard let packed, filter.passes(packed) else { continue }
                     let position = add(row)
-                    give(share, to: position)
+                    give(share, to: position, scoreMax: scoreMax)
                     guard !isIncluded[position] else { continue }
                     // A neighbour must be related to the query, or reply to one of the best candidates. A reply such as
                     // *Portugal, and nowhere else* does not match the query on its own.
@@ -101,11 +106,11 @@ struct DefaultScoring {
     }
 
     /// Gives a candidate a share of a neighbour's score, unless it has a larger one.
-    private mutating func give(_ share: Double, to position: Int) {
+    private mutating func give(_ share: Double, to position: Int, scoreMax: Double) {
         let parts = candidates[position].parts
         // Subtract the row's own lexical score from the bonus, because near-duplicates are often adjacent and would
         // boost each other.
-        let bonus = max(parts.neighbours, share - parts.words)
+        let bonus = max(parts.neighbours, min(share - parts.words, scoreMax - parts.meaning - parts.words))
         candidates[position].parts.neighbours = bonus
         candidates[position].score = parts.meaning + parts.words + bonus
     }

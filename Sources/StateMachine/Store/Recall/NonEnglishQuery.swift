@@ -16,9 +16,11 @@ enum NonEnglishQuery {
         let scalars = question.unicodeScalars.prefix(scalarsMax)
         let written = String(scalars).lowercased().split(whereSeparator: \.isWhitespace)
         let parts = written.map(parts(of:))
-        let counts = stopWords.map { list in parts.joined().count(where: list.contains) }
+        // The parts of an identifier such as `eu-west-1` belong to no language.
+        let prose = zip(written, parts).filter { word, _ in !word.contains(where: \.isNumber) }.flatMap(\.1)
+        let counts = stopWords.map { list in prose.count(where: list.contains) }
         let best = counts.max() ?? 0
-        let english = parts.joined().count(where: RecallTerms.stopWords.contains)
+        let english = prose.count(where: RecallTerms.stopWords.contains)
         let letters = scalars.filter(\.properties.isAlphabetic)
         // A single stop word may be a coincidence, as in *die casting*.
         let isKnown = best > english && (best > 1 || question.hasSuffix("?") || letters.contains { !$0.isASCII })

@@ -28,6 +28,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
         case wantsLaterFacts, isPrompt, isMemoryText, isModelEnglish, isModelCentred, shared, omitsSuperseded
+        case mayBeReordered
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -75,7 +76,10 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var late = LateVectors()
     /// Whether to return the best passage of each hit that is a long memory.
     public var wantsPassages = false
-    /// Whether a remembered fact comes with the later ones that may have replaced it.
+    /// Whether a reranker may put another hit first.
+    public var mayBeReordered: Bool?
+    /// With nil, the default ranking puts a fact that replaces the best hit before it. True also adds later facts that are
+    /// merely similar, and false keeps the order of the scores.
     public var wantsLaterFacts: Bool?
     /// Whether only current texts are returned. A correction still takes the place of the text that matched.
     public var omitsSuperseded: Bool?
@@ -175,7 +179,7 @@ public struct RecallHit: Hashable, Sendable, Codable {
     public var memory: Memory
     /// These become hits when the order is final. Those that lead come first.
     var laterFacts: [LaterFact]?
-    /// The id of a later fact that may have replaced this one. Set only for `wantsLaterFacts`.
+    /// The id of a later fact that may have replaced this one.
     public var followedBy: String?
     /// True for a later fact that has its place only by going before a hit.
     var precedesHit: Bool?

@@ -31,15 +31,15 @@ struct ScannedTexts {
     /// - Parameter words: the first of the terms that were looked for.
     func ranks(
         by words: [CountedTerm], joinedBy join: FullTextQuery.Join = .any, averageLength: Double
-    ) -> [(row: Int64, rank: Double)] {
+    ) -> [(row: Int64, match: WordRank.Match)] {
         texts.compactMap { text in
             let found = words.indices.count { text.occurrences[$0] > 0 }
             guard found >= (join == .all ? words.count : 1) else { return nil }
             let damping = WordRank.damping(length: text.length, average: averageLength)
-            let rank = words.indices.reduce(0.0) { sum, term in
-                sum + WordRank.rank(weight: words[term].weight, occurrences: text.occurrences[term], damping: damping)
+            let match = words.indices.reduce(into: WordRank.Match()) { match, term in
+                match.add(weight: words[term].weight, occurrences: text.occurrences[term], damping: damping)
             }
-            return (text.row, rank)
+            return (text.row, match)
         }
     }
 }

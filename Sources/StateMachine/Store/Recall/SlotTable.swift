@@ -14,6 +14,14 @@ struct SlotTable {
         passage < slots.count ? slots[passage][row].map { Int($0) } : nil
     }
 
+    /// Returns the rows that have exactly this many vectors.
+    func rows(withVectorCount count: Int) -> [Int64] {
+        guard slots.indices.contains(count - 1) else { return [] }
+        var rows: [Int64] = []
+        slots[count - 1].each { row, _ in if slot(row, passage: count) == nil { rows.append(row) } }
+        return rows
+    }
+
     /// Calls `body` with the slots of the row's first passages, in their order.
     func eachSlot(_ row: Int64, countMax: Int = Passages.vectorsMax, _ body: (Int) -> Void) {
         for passage in 0..<countMax {

@@ -10,24 +10,19 @@ extension StoreReader {
     enum Weights {
         /// The weight of the cosine similarity. The lexical score gets the remainder.
         static let semantic = 0.5
-        /// The semantic weight among rows of a given likeness. The more alike they are, as the turns of a conversation,
-        /// the less their vectors tell them apart. It applies only where the vector stands for the whole query: in
-        /// English prose, without a time, which a model cannot compare.
-        ///
-        /// The likeness is about 0.13 among notes or functions on various subjects, 0.2 among notes about people, 0.3 in
-        /// a large store of code and 0.6 in a conversation. A model tells names apart badly, so more than 0.7 would lose
-        /// on the notes about people.
-        static func semantic(atLikeness likeness: Double) -> Double {
-            func fraction(below range: ClosedRange<Double>) -> Double {
-                min(1, max(0, (range.upperBound - likeness) / (range.upperBound - range.lowerBound)))
-            }
-            return semantic + 0.2 * fraction(below: 0.34...0.5) + 0.15 * fraction(below: 0.14...unlikeRows)
+        /// The semantic weight where the words count by their coverage.
+        static let semanticWithCoverage = 0.83
+        /// The semantic weight there for a query that names someone. It keeps BM25, because a model tells names apart
+        /// badly, and falls from 0.7 to the usual weight as the rows become alike.
+        static func semanticWithName(atLikeness likeness: Double) -> Double {
+            min(0.7, semantic + 1.25 * (coverageLikenessMax - likeness))
         }
-        /// The likeness below which the semantic weight exceeds 0.7, and `lexicalFloor` applies.
-        static let unlikeRows = 0.16
-        /// A full lexical match scores at least as much as this cosine. A model knows few rare words, so the only row
-        /// with such a word would otherwise lose to rows about something else.
-        static let lexicalFloor = 0.42
+        /// Coverage is used below this likeness of the query's nearest rows. The more alike they are, the less their vectors
+        /// tell them apart. It is about 0.2 among notes, 0.3 in a large store of code and 0.6 in a conversation.
+        static let coverageLikenessMax = 0.5
+        /// With coverage, the best BM25 match scores at least this much. A model knows few rare words, so the only row with
+        /// such a word would otherwise lose to rows about something else.
+        static let lexicalFloor = 0.35
         /// The semantic weight for a non-English query with a multilingual model. It is higher because only English
         /// terms are expanded into their inflected forms, so lexical matching is weaker in other languages.
         static let semanticForNonEnglish = 0.75
@@ -139,16 +134,29 @@ extension StoreReader {
         let centroid =
             basis.map(\.centroid) ?? CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual)
         var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil, basis: basis)
+        func isNearestTurn() throws(StoreError) -> Bool {
+            if let basis { return basis.isNearestTurn == true }
+            return try isTurn(background.first?.row, view, filter)
+        }
         if query.vector != nil, query.ranking == .vector {
             blend.semanticWeight = 1
-        } else if query.vector != nil, let centroid, constraint == nil, foreign == nil, query.isProseThatModelReads {
-            blend.adapt(toLikeness: centroid.likeness)
+        } else if let centroid, centroid.likeness < Weights.coverageLikenessMax, constraint == nil, foreign == nil,
+            query.vector != nil, query.isProseThatModelReads,
+            try !isNearestTurn()
+        {
+            if ConversationTurns.hasName(query.context) {
+                blend.semanticWeight = Weights.semanticWithName(atLikeness: centroid.likeness)
+            } else {
+                blend.useCoverage()
+            }
         }
-        var scoring = DefaultScoring(query, view, filter, blend: blend, centroid: centroid)
-        for hit in nearest ?? [] { scoring.add(hit.row, textRank: words.ranks[hit.row], cosine: hit.cosine) }
-        if query.vector != nil { view.prefetchVectors(of: words.ranks.keys) }
-        for (row, rank) in words.ranks { scoring.add(row, textRank: rank) }
-        for (row, candidate) in fromPeriod { scoring.add(row, textRank: candidate.parts.textRank) }
+        var scoring = DefaultScoring(query, view, filter, blend: blend, centroid: blend.usesCoverage ? nil : centroid)
+        for hit in nearest ?? [] { scoring.add(hit.row, match: words.matches[hit.row], cosine: hit.cosine) }
+        if query.vector != nil { view.prefetchVectors(of: words.matches.keys) }
+        for (row, match) in words.matches { scoring.add(row, match: match) }
+        for (row, candidate) in fromPeriod {
+            scoring.add(row, match: candidate.parts.textRank.map { WordRank.Match(rank: $0) })
+        }
         let settled = snapshotRowCache
         let ranked = try scoring.ranked { (reply, turn) throws(StoreError) in
             settled?[turn]?.isPlainNote == true ? false : try isReply(reply, to: turn, query, now: now)
@@ -187,11 +195,12 @@ extension StoreReader {
             return try scan(rows, for: phrases, readAnyway: near.count)
         }
         let length = scanned == nil ? 1 : try averageTextLength()
-        func bestRanks(_ words: [CountedTerm], _ join: FullTextQuery.Join = .any) throws(StoreError) -> [Int64: Double]
-        {
+        func bestRanks(
+            _ words: [CountedTerm], _ join: FullTextQuery.Join = .any
+        ) throws(StoreError) -> [Int64: WordRank.Match] {
             guard let scanned else { return try ranks(words, joinedBy: join, view, filter, wanted: wanted) }
             var best = BestRows(countMax: wanted)
-            for (row, rank) in scanned.ranks(by: words, joinedBy: join, averageLength: length) { best.add(row, rank) }
+            for (row, match) in scanned.ranks(by: words, joinedBy: join, averageLength: length) { best.add(row, match) }
             return best.scores
         }
         var rareTermRanks = try bestRanks(rare)
@@ -211,20 +220,20 @@ extension StoreReader {
         if allTermRanks == nil, rareTermRanks.count < enough || !rareOnesSuffice {
             allTermRanks = try bestRanks(phrases)
         }
-        var scores = WordScores(ranks: allTermRanks ?? [:])
+        var scores = WordScores(matches: allTermRanks ?? [:])
         // If there are fewer than `wanted` matches, they are already all the rows that contain any term.
-        if scores.ranks.count >= wanted || allTermRanks == nil {
+        if scores.matches.count >= wanted || allTermRanks == nil {
             // Score candidates against all terms, however they were retrieved. Interleave both kinds, best first.
-            let best = rareTermRanks.sorted { ($0.value, $0.key) > ($1.value, $1.key) }.map(\.key)
+            let best = WordScores(matches: rareTermRanks).bestRows
             let rows = (Array(near.enumerated()) + Array(best.enumerated())).sorted { $0.offset < $1.offset }
-            let unranked = rows.map(\.element).filter { scores.ranks[$0] == nil }
+            let unranked = rows.map(\.element).filter { scores.matches[$0] == nil }
             if let scanned {
                 let found = scanned.among(unranked).ranks(by: phrases, averageLength: length)
-                for (row, rank) in found { scores.ranks[row] = rank }
+                for (row, match) in found { scores.matches[row] = match }
             } else if !unranked.isEmpty {
-                scores.ranks.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
+                scores.matches.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
             }
-            scores.ranks.merge(rareTermRanks, uniquingKeysWith: max)
+            scores.matches.merge(rareTermRanks, uniquingKeysWith: max)
         }
         scores.allTermsScore = counted.allTermsScore
         return scores
@@ -248,7 +257,7 @@ extension StoreReader {
     private func ranks(
         _ words: [CountedTerm], joinedBy join: FullTextQuery.Join, _ view: RecallView, _ filter: RowFilter,
         wanted: Int
-    ) throws(StoreError) -> [Int64: Double] {
+    ) throws(StoreError) -> [Int64: WordRank.Match] {
         let query = PhraseQuery(groups: words.map(\.forms), join: join)
         let settled = snapshotRowCache
         let scorer = connection.wordRank
@@ -259,9 +268,9 @@ extension StoreReader {
             try eachCachedMatch(of: query, where: { view.directory.packed($0).map(filter.passes) ?? false }) {
                 (row, occurrences) throws(StoreError) in
                 // Shorter rows score higher, so length 0 gives an upper bound without a lookup.
-                if scorer.rank(occurrences, length: 0) > best.least {
+                if scorer.match(occurrences, length: 0).rank > best.least {
                     best.add(
-                        row, scorer.rank(occurrences, length: try textLength(of: row, known: settled?[row]?.length)))
+                        row, scorer.match(occurrences, length: try textLength(of: row, known: settled?[row]?.length)))
                 }
                 left -= 1
                 return left > 0
@@ -272,17 +281,17 @@ extension StoreReader {
 
     /// Scores the given rows in order by reading their text, until `Bounds.textBytes` is used up. Rows that contain no
     /// term are omitted.
-    private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: Double] {
+    private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: WordRank.Match] {
         let length = try averageTextLength()
         if try fitsInCaches(), let scanned = try scan(Set(rows).sorted(), for: words, readAnyway: rows.count) {
             return Dictionary(
-                uniqueKeysWithValues: scanned.ranks(by: words, averageLength: length).map { ($0.row, $0.rank) })
+                uniqueKeysWithValues: scanned.ranks(by: words, averageLength: length).map { ($0.row, $0.match) })
         }
         let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
         return try connection.wordRank.with(words.map(\.ranked), averageLength: length) {
             () throws(StoreError) in
-            var ranks: [Int64: Double] = [:]
+            var ranks: [Int64: WordRank.Match] = [:]
             for row in rows where ranks[row] == nil && connection.wordRank.readingCost < Bounds.textBytes {
                 let readsColumns = connection.wordRank.readsColumns
                 let statement = readsColumns ? texts : byIndex
@@ -290,7 +299,7 @@ extension StoreReader {
                 try statement.bind(1, row)
                 guard try statement.step() else { continue }
                 let rank = readsColumns ? connection.wordRank.rank(ofColumnsOf: statement) : statement.double(0)
-                if rank > 0 { ranks[row] = rank }
+                if rank > 0 { ranks[row] = connection.wordRank.lastMatch }
             }
             return ranks
         }
@@ -311,34 +320,5 @@ extension StoreReader {
         // With fewer than three rows, every word would count as common and even an exact match would score 0.
         let others = Double(max(0, max(total, 3) - rows))
         return max(Weights.commonWord, log((others + 0.5) / (Double(rows) + 0.5)))
-    }
-}
-
-/// Collects the top-scoring rows, preferring the newer row on a tie. Rows must be added in descending row order.
-private struct BestRows {
-    let countMax: Int
-    private var rows: [(row: Int64, score: Double)] = []
-    /// Rows with this score or lower can no longer enter the collection.
-    private(set) var least = -Double.infinity
-
-    init(countMax: Int) { self.countMax = countMax }
-
-    mutating func add(_ row: Int64, _ score: Double) {
-        guard score > least else { return }
-        rows.append((row, score))
-        if rows.count >= 2 * countMax { cut() }
-    }
-
-    private mutating func cut() {
-        rows.sort { $0.score == $1.score ? $0.row > $1.row : $0.score > $1.score }
-        if rows.count > countMax { rows.removeLast(rows.count - countMax) }
-        least = rows.count == countMax ? rows.last?.score ?? least : least
-    }
-
-    var scores: [Int64: Double] {
-        mutating get {
-            cut()
-            return Dictionary(rows.map { ($0.row, $0.score) }, uniquingKeysWith: max)
-        }
     }
 }

@@ -1,7 +1,7 @@
 /// Selects the passage of a long memory that best matches a query, for snippets and for the reranker.
 ///
 /// Lexical and semantic scores are blended as they are for whole memories. Terms are matched in all passages, including
-/// those of a very long memory that have no vector.
+/// those that have no vector yet.
 extension StoreReader {
     /// Maximum bytes of content tokenized per result, which takes a few milliseconds. Further hits use only vector
     /// similarity.
@@ -20,7 +20,10 @@ extension StoreReader {
             if bytesLeft > 0 { scores = terms.matches(in: passages).map { (1 - Weights.semantic) * $0 * $0 } }
             bytesLeft -= memory.content.utf8.count
             if let vector = query.vector, let row = try rows(rowByID, [.text(memory.id)]).first {
-                let cosines = Dictionary(uniqueKeysWithValues: zip(passages.embedded, view.cosines(row, vector)))
+                let found = view.cosines(row, vector)
+                let vectorsMax = found.count == Passages.earlierVectorsMax ? found.count : Passages.vectorsMax
+                let embedded = Passages(title: "", content: memory.content, vectorsMax: vectorsMax).embedded
+                let cosines = Dictionary(uniqueKeysWithValues: zip(embedded, found))
                 // A passage without a vector gets the lowest similarity of any passage that has one.
                 let least = cosines.values.min() ?? 0
                 for passage in scores.indices {

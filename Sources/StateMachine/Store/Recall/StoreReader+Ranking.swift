@@ -70,7 +70,10 @@ extension StoreReader {
     }
 
     /// The best live rows that pass every condition, in order, as many as the limit and the token budget allow.
-    public func recall(_ query: RecallQuery, now: String) throws(StoreError) -> RecallResult {
+    /// - Parameter judge: Without one, a changed fact keeps its place.
+    public func recall(
+        _ query: RecallQuery, judge: (any FactJudging)? = nil, now: String
+    ) throws(StoreError) -> RecallResult {
         var query = query
         let (view, wantedTexts) = try prepare(&query, now: now)
         if !wantedTexts.isEmpty {
@@ -88,7 +91,7 @@ extension StoreReader {
             }
         hits = StoreReader.boosted(hits, for: query)
         var successors = query.ranking == .compat ? [:] : try markSuperseded(&hits, query, now: now)
-        if query.wantsLaterFacts == true { try addLaterFacts(to: &hits, &successors, query, view, now: now) }
+        try addLaterFacts(to: &hits, &successors, query, view, judge: judge, now: now)
         if query.wantsPassages {
             let superseded = successors.keys.sorted()
             hits += superseded.compactMap { successors[$0] }

@@ -15,13 +15,14 @@ public struct EmbeddedRow: Sendable {
 extension StoreReader {
     /// Returns what to embed for a `VectorRow`, or nil if its text is gone.
     public func embeddedRow(_ row: Int64) throws(StoreError) -> EmbeddedRow? {
+        let vectorsMax = database.has(.everyPassageHasVector) ? Passages.vectorsMax : Passages.earlierVectorsMax
         if let version = VectorRow.recordVersion(row) {
             return try database.recordText(version).map {
-                EmbeddedRow(row: row, texts: Passages(title: "", content: $0).untitledTexts)
+                EmbeddedRow(row: row, texts: Passages(title: "", content: $0, vectorsMax: vectorsMax).untitledTexts)
             }
         }
         guard let memory = try memoryIfPresent(row: row) else { return nil }
-        let passages = Passages(title: memory.title, content: memory.content)
+        let passages = Passages(title: memory.title, content: memory.content, vectorsMax: vectorsMax)
         let isDerived = DerivedTitles.isRecorded(memory.title, in: memory.metadataObject)
         return EmbeddedRow(
             row: row, id: memory.id, wholeText: EmbeddedText.of(title: memory.title, content: memory.content),
@@ -92,7 +93,7 @@ extension StoreReader {
         for row in rows {
             // Use the text in this snapshot, which the result will show. A vector of the row's earlier text would be
             // wrong.
-            guard let texts = try embeddedRow(row)?.texts.prefix(1 + laterLeft) else { continue }
+            guard let texts = try embeddedRow(row)?.texts.prefix(laterLeft > 0 ? .max : 1) else { continue }
             laterLeft -= texts.count - 1
             first += texts.prefix(1).filter { late.vectors[$0] == nil }
             later += texts.dropFirst().filter { late.vectors[$0] == nil }
@@ -118,8 +119,7 @@ public struct LateVectors: Hashable, Sendable, Codable {
     public var areFinal = true
     public init() {}
 
-    /// Maximum number of vectors that a query supplies for passages after the first. The newest long memories have
-    /// priority.
+    /// A query supplies all vectors of the newest long memories, until it has this many for passages after the first.
     static let laterPassagesMax = 32
 }
 

@@ -60,11 +60,15 @@ extension RecallTerms {
 
 /// The lexical scores of a query's candidates.
 struct WordScores {
-    /// The BM25 scores of the best rows.
-    var ranks: [Int64: Double] = [:]
+    /// The matches of the best rows.
+    var matches: [Int64: WordRank.Match] = [:]
     /// The score of an average-length row that contains every term. Unlike the best score, it does not depend on which
     /// rows matched.
     var allTermsScore = 0.0
+
+    var bestRank: Double { matches.values.max()?.rank ?? 0 }
+    /// The rows by descending rank, and the newer one first on a tie.
+    var bestRows: [Int64] { matches.sorted { ($0.value.rank, $0.key) > ($1.value.rank, $1.key) }.map(\.key) }
 }
 
 extension WordScores {
@@ -74,43 +78,48 @@ extension WordScores {
         for term in counted {
             for match in term.matches {
                 let damping = WordRank.damping(length: match.length, average: term.averageLength)
-                ranks[match.row, default: 0] += WordRank.rank(
-                    weight: term.weight, occurrences: match.occurrences, damping: damping)
+                matches[match.row, default: WordRank.Match()]
+                    .add(weight: term.weight, occurrences: match.occurrences, damping: damping)
             }
         }
     }
 }
 
-/// Converts a BM25 score and a cosine similarity to two parts whose sum is a score from 0 to 1.
+/// Converts a row's match of words and its cosine similarity to two parts whose sum is a score from 0 to 1.
 struct ScoreBlend {
     private typealias Weights = StoreReader.Weights
 
     /// The BM25 score that counts as a full lexical match.
     private let fullRank: Double
+    private let allTermsWeight: Double
     /// The weight of the cosine similarity. The lexical score gets the remainder.
     var semanticWeight: Double
-    /// The lowest sum of both parts for a full lexical match.
-    private var floor = 0.0
+    /// Whether the lexical score is the share of the query's words that a row has, instead of BM25. On code, BM25 rewards
+    /// repeated words and short texts, and its best match counts fully however poor it is.
+    private(set) var usesCoverage = false
 
     init(_ words: WordScores, hasVector: Bool, isNonEnglish: Bool, basis: RankingBasis? = nil) {
         // Without a vector, even the commonest words are the only evidence.
         let least = hasVector ? Weights.rankMin : Weights.commonWord
-        fullRank = max(
-            words.ranks.values.max() ?? 0, basis?.bestRank ?? 0, Weights.goodMatch * words.allTermsScore, least)
+        fullRank = max(words.bestRank, basis?.bestRank ?? 0, Weights.goodMatch * words.allTermsScore, least)
+        allTermsWeight = max(words.allTermsScore, least)
         semanticWeight = !hasVector ? 0 : isNonEnglish ? Weights.semanticForNonEnglish : Weights.semantic
     }
 
-    /// Gives meaning more weight if the query's nearest rows are unlike each other.
-    mutating func adapt(toLikeness likeness: Double) {
-        semanticWeight = Weights.semantic(atLikeness: likeness)
-        floor = likeness < Weights.unlikeRows ? meaning(cosine: Weights.lexicalFloor) : 0
+    /// Lets meaning decide, and the coverage of the query's words break near ties.
+    mutating func useCoverage() {
+        usesCoverage = true
+        semanticWeight = Weights.semanticWithCoverage
     }
 
     /// - Parameter meaning: The row's other part.
-    func words(rank: Double?, meaning: Double = 0) -> Double {
-        let match = min(1, max(0, rank ?? 0) / fullRank)
+    func words(_ match: WordRank.Match?, meaning: Double = 0) -> Double {
+        guard let match else { return 0 }
+        let rankShare = min(1, match.rank / fullRank)
         // Squaring penalizes partial matches, because any row about the same person contains a few of the terms.
-        return max((1 - semanticWeight) * (match * match), floor * match - meaning)
+        guard usesCoverage else { return (1 - semanticWeight) * (rankShare * rankShare) }
+        let coverage = min(1, match.weight / allTermsWeight)
+        return max((1 - semanticWeight) * coverage * coverage, Weights.lexicalFloor * rankShare - meaning)
     }
 
     func meaning(cosine: Double) -> Double { semanticWeight * min(1, max(0, cosine)) }

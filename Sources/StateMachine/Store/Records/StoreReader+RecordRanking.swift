@@ -60,7 +60,7 @@ extension StoreReader {
         let blend = ScoreBlend(words, hasVector: report.isHybrid, isNonEnglish: foreign != nil, basis: query.basis)
         let records = zip(versions, cosines).map { version, found in
             let cosine = Double(found ?? 0)
-            let score = blend.words(rank: words.ranks[version]) + blend.meaning(cosine: cosine)
+            let score = blend.words(words.matches[version]) + blend.meaning(cosine: cosine)
             return RankedRecord(version: version, score: score, cosine: cosine)
         }
         return (records.sorted { ($0.score, $0.cosine, $0.version) > ($1.score, $1.cosine, $1.version) }, report)

@@ -36,12 +36,13 @@ import Testing
     }
 
     @Test(arguments: [
-        (0.4, true, "sea", 0.15), (3, true, "sea", 0.5), (0.4, false, "sea", 0.5), (0.4, true, "море", 0.5),
-        (0.4, true, "s3", 0.15), (0.4, true, "PAY-123", 0.5), (0.4, true, "src/sea.go", 0.5),
+        (0.4, true, "sea", 0.17), (3, true, "sea", 0.5), (0.4, false, "sea", 0.5), (0.4, true, "море", 0.5),
+        (0.4, true, "s3", 0.17), (0.4, true, "PAY-123", 0.5), (0.4, true, "src/sea.go", 0.5),
         (0.4, true, "when was the sea", 0.5), (0.4, true, "max_age", 0.5), (0.4, true, "sea.go", 0.5),
         (0.4, true, "initialsOf", 0.5), (0.4, true, "X-Request-Id", 0.5), (0.4, true, "--force", 0.5),
-        (0.4, true, "Sea.", 0.15), (0.4, true, "_sea_", 0.15), (0.4, true, "SEA", 0.15), (0.4, true, "sea-level", 0.15),
-        (0.4, true, "sea, e.g.", 0.15), (0.4, true, "sea...level", 0.15), (0.6, true, "sea", 0.3),
+        (0.4, true, "Sea.", 0.17), (0.4, true, "_sea_", 0.17), (0.4, true, "SEA", 0.17), (0.4, true, "sea-level", 0.17),
+        (0.4, true, "sea, e.g.", 0.17), (0.4, true, "sea...level", 0.17), (0.6, true, "sea", 0.17),
+        (0.4, true, "the Sea", 0.3),
     ])
     func `words weigh less among unlike rows, if the model reads the query`(
         common: Float, isModelEnglish: Bool, word: String, weight: Double
@@ -58,8 +59,8 @@ import Testing
         query.isModelEnglish = isModelEnglish
         let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
         let parts = try #require(hits.first { $0.memory.id == "m0" }).parts
-        // Where meaning weighs most, a full match scores at least as much as a cosine of 0.42.
-        #expect(abs(parts.words - max(weight, weight < 0.3 ? 0.85 * 0.42 - parts.meaning : 0)) < 1e-9)
+        // Where meaning weighs most, a full match scores at least 0.35.
+        #expect(abs(parts.words - max(weight, weight < 0.3 ? 0.35 - parts.meaning : 0)) < 1e-9)
     }
 
     @Test func `the only row with a rare word outranks rows that are merely nearer`() throws {
@@ -76,7 +77,7 @@ import Testing
         query.isModelCentred = true
         let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
         #expect(hits.first?.memory.id == "m0")
-        #expect(abs(hits[0].score - 0.357) < 1e-9)
+        #expect(abs(hits[0].score - 0.35) < 1e-9)
         #expect(hits[1].score > 0.25)
     }
 

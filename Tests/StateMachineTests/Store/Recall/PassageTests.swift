@@ -57,6 +57,44 @@ import Testing
         }
     }
 
+    @Test func `a text of 60 KB is found by meaning at each of 40 places`() throws {
+        let sentences = Array(repeating: Self.filler, count: 60_000 / Self.filler.utf8.count)
+        for place in 0..<40 {
+            var content = sentences
+            content[place * (sentences.count - 1) / 39] = "The spare key lies under the blue flowerpot. "
+            try store("long-\(place)", content.joined())
+        }
+        let hits = try recall("where").hits
+        #expect(hits.count == 40)
+        #expect(hits.allSatisfy { $0.score == 1 && $0.snippet.contains("flowerpot") })
+    }
+
+    @Test func `a text that was embedded at an earlier level gets its other vectors`() throws {
+        var options = StoreOptions()
+        options.vectorModel = VectorModel(tag: "test", dimension: 4)
+        let old = try TestStore(options: options)
+        try old.raise(to: FeatureLevel.trustedTime - 1)
+        func embed(_ row: Int64) throws -> Int {
+            let found = try #require(try old.read { reader throws(StoreError) in try reader.embeddedRow(row) })
+            let item = SetPassagesCommand.Item(
+                id: found.id, text: TextDigest(found.wholeText), vectors: found.texts.map(Self.vector))
+            #expect(try old.apply(.setPassages(SetPassagesCommand(model: "test", items: [item]))) == .counted(1))
+            return found.texts.count
+        }
+        func partlyEmbedded() throws -> [Int64] {
+            try old.read { reader throws(StoreError) in try reader.partlyEmbeddedRows(of: "test") }
+        }
+        for bytes in [30_000, Passages.earlierCoveredBytes] {
+            try old.apply(.store(storing("m\(bytes)", content: String(repeating: "word ", count: bytes / 5))))
+        }
+        #expect(try [1, 2].map(embed) == [16, 16])
+        #expect(try partlyEmbedded() == [])
+        try old.raise(to: FeatureLevel.trustedTime)
+        #expect(try partlyEmbedded() == [1])
+        #expect(try embed(1) == 50)
+        #expect(try partlyEmbedded() == [])
+    }
+
     @Test func `text at the end of a long memory is found and quoted, also after a restart`() throws {
         try store("long", Self.long)
         try store("short", "Nothing.")

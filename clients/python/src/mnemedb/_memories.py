@@ -73,7 +73,7 @@ class Memory(Result):
     relevance: float | None = None
     """Set by `recall` with `min_score`: how closely the memory is related to the query, from 0 to 1."""
     followed_by: str | None = None
-    """Set by `recall` with `later_facts`: the id of a later fact that may have replaced this one."""
+    """Set by `recall`: the id of a later fact that may have replaced this one."""
     snippet: str | None = None
     """Set by `recall` with `snippet`: the passage that best matches the query, or all of a short text."""
     content_truncated: bool = False
@@ -360,7 +360,7 @@ class Memories:
         budget_tokens: int | None = None,
         touch: bool = True,
         min_score: float | None = None,
-        later_facts: bool = False,
+        later_facts: bool | None = None,
         snippet: bool = False,
         superseded: bool = False,
         partial: bool | None = None,
@@ -369,7 +369,8 @@ class Memories:
 
         A query for a corrected text finds its correction. `superseded` returns the corrected one too.
         `min_score` omits memories with a lower `relevance`. 0.33 suits the default model.
-        `later_facts` shows a short remembered fact with the later ones that may have replaced it.
+        A later fact that probably replaces the best match goes first. `later_facts=True` also adds later facts that
+        resemble any match, and False keeps the order of the scores.
         `snippet` adds each memory's best passage, which also replaces a text that does not fit `budget_tokens`.
 
         In a fleet, shards that do not answer are left out and named in `missing_shards`: any with `partial=True`, none
@@ -383,7 +384,7 @@ class Memories:
             context=query, subtree=subtree or None, superseded=superseded,
             since=time_text(since), until=time_text(until, is_end=True), limit=limit, budget_tokens=budget_tokens,
             utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
-            later_facts=later_facts or None, snippet=snippet or None, partial=partial, touch=touch, versions=True,
+            later_facts=later_facts, snippet=snippet or None, partial=partial, touch=touch, versions=True,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
         page = Page(_found(reply, body), reply.position, hint=reply.body.get("hint"))

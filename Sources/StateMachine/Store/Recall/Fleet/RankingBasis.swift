@@ -27,6 +27,7 @@ public struct RankingBasis: Codable, Sendable {
     var bestRank = 0.0
     var eventDays: ClosedRange<Int>?
     var centroid: CentroidCorrection?
+    var isNearestTurn: Bool?
     var compat = Compat()
 
     /// Combines the surveys of a search, or of a read of records.
@@ -35,7 +36,7 @@ public struct RankingBasis: Codable, Sendable {
         isHybrid = surveys.contains(where: \.isHybrid)
         downweighted = Set(surveys.flatMap(\.downweighted))
         for survey in surveys { counts.add(survey.counts) }
-        bestRank = scores(of: surveys.map(\.best), downweighted: downweighted).ranks.values.max() ?? 0
+        bestRank = scores(of: surveys.map(\.best), downweighted: downweighted).bestRank
     }
 
     /// Combines the surveys of a recall.
@@ -51,6 +52,7 @@ public struct RankingBasis: Codable, Sendable {
         let nearest = surveys.flatMap(\.nearest).sorted { $0.cosine > $1.cosine }.prefix(StoreReader.Bounds.pool)
         centroid = CentroidCorrection(
             of: nearest.map(\.vector), cosines: nearest.map(\.cosine), isMultilingual: query.isMultilingual)
+        isNearestTurn = surveys.max { $0.cosines.first ?? -1 < $1.cosines.first ?? -1 }?.isNearestTurn
     }
 
     /// Ranks the matches of all samples with the weights of all shards. A match's position among them is its row.

@@ -75,6 +75,8 @@ public struct RankingSurvey: Codable, Sendable {
     var cosines: [Float] = []
     /// The mean vector of each group of the nearest rows, as 16-bit floats in hexadecimal.
     var groupMeans: [String] = []
+    /// Whether the nearest row is a turn of a conversation.
+    var isNearestTurn: Bool?
     /// Texts that the caller must embed before repeating the survey. See `LateVectors`.
     public var wantedTexts: [String] = []
 
@@ -110,6 +112,7 @@ extension StoreReader {
         let isCompat = query.ranking == .compat
         let nearest = try view.nearest(vector, count: isCompat ? query.compatPool.byMeaning : Bounds.pool, filter)
         survey.cosines = nearest.map(\.cosine)
+        survey.isNearestTurn = try isTurn(nearest.first?.row, view, filter)
         let vectors = isCompat ? [] : nearest.compactMap { view.vector($0.row) }
         survey.groupMeans = stride(from: 0, to: vectors.count, by: RankingSurvey.groupRows).map { start in
             let group = vectors[start...].prefix(RankingSurvey.groupRows)
@@ -218,9 +221,4 @@ extension StoreReader {
         }
         return []
     }
-}
-
-extension WordScores {
-    /// The ranked rows, best first.
-    fileprivate var bestRows: [Int64] { ranks.sorted { ($0.value, $0.key) > ($1.value, $1.key) }.map(\.key) }
 }

@@ -60,9 +60,9 @@ extension StoreReader {
             let words = try wordScores(
                 query, view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true, near: rows, terms: terms,
                 downweighted: downweighted)
-            for row in rows + words.ranks.keys {
+            for row in rows + words.matches.keys {
                 var candidate = pool[row] ?? RecallCandidate(row: row, score: 0)
-                candidate.parts.textRank = words.ranks[row] ?? candidate.parts.textRank
+                candidate.parts.textRank = words.matches[row]?.rank ?? candidate.parts.textRank
                 pool[row] = candidate
             }
         }
@@ -136,9 +136,9 @@ extension StoreReader {
     }
 
     static func days(ofEvent words: WordScores, dayOfRow: (Int64) -> Int?) -> ClosedRange<Int>? {
-        let best = words.ranks.values.max() ?? 0
+        let best = words.bestRank
         let least = max(TimeBounds.eventRankShare * best, Weights.goodMatch * words.allTermsScore, Weights.rankMin)
-        let days = words.ranks.filter { $0.value >= least }.compactMap { dayOfRow($0.key) }
+        let days = words.matches.filter { $0.value.rank >= least }.compactMap { dayOfRow($0.key) }
         guard let first = days.min(), let last = days.max(), days.count <= TimeBounds.eventRows,
             last - first <= TimeBounds.eventDays
         else { return nil }

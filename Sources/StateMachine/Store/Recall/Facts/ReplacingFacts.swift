@@ -1,0 +1,108 @@
+/// A model that says whether a later English fact replaces an earlier one. A call takes a millisecond or two.
+public protocol FactJudging: Sendable {
+    /// Returns a value above 0 if `later` probably replaces `earlier`.
+    func logit(of later: String, replacing earlier: String) -> Float
+}
+
+/// Asks the judge which later facts have replaced a hit.
+///
+/// The judge does not read the query, and errs on near copies, so only few pairs reach it. Each limit is a count and
+/// none is a time, so the load has no effect. docs/internals/ranking.md gives the rules.
+struct ReplacingFacts {
+    struct Found {
+        /// The current fact first, then those that it has replaced in turn.
+        var replacing: [Fact] = []
+        /// A fact that may replace the current one, although the judge is unsure.
+        var possible: Fact?
+    }
+
+    private static let replacingLogitMin: Float = 0
+    private static let possibleLogitMin: Float = -4
+    private static let roundsMax = 3
+    private static let candidatesMax = 4
+    /// The least sum of a candidate's cosines with the fact and with the query.
+    private static let closenessMin = 0.4
+    /// Another earlier fact must be nearer to a candidate by this much. Copies of one text differ by less.
+    private static let cosineTolerance = 0.002
+
+    let finder: FactFinder
+    let judge: any FactJudging
+
+    func find(for hit: Fact) throws(StoreError) -> Found {
+        var found = Found()
+        guard hit.isEnglish, try !finder.isTurn(hit) else { return found }
+        var chain = [hit]
+        while chain.count <= Self.roundsMax, let best = try likeliestChange(of: chain) {
+            guard best.logit > Self.replacingLogitMin else {
+                if best.logit > Self.possibleLogitMin { found.possible = best.fact }
+                break
+            }
+            chain.append(best.fact)
+        }
+        found.replacing = chain.dropFirst().reversed()
+        return found
+    }
+
+    /// - Parameter chain: The hit, and the facts that have replaced it so far. The last one is judged.
+    private func likeliestChange(of chain: [Fact]) throws(StoreError) -> (fact: Fact, logit: Float)? {
+        guard let earlier = chain.last else { return nil }
+        let earlierMemory = try finder.reader.memory(row: earlier.row)
+        var best: (fact: Fact, logit: Float)?
+        for later in try candidates(after: earlier) {
+            let isNearest = try isNearestToChain(later, chain)
+            // One other candidate is judged for the second place.
+            guard isNearest || (best == nil && chain.count == 1) else { continue }
+            let laterMemory = try finder.reader.memory(row: later.row)
+            guard !FactDetails(laterMemory).contradicts(FactDetails(earlierMemory)) else { continue }
+            var logit = earlier.verdict(on: later) {
+                judge.logit(of: laterMemory.content, replacing: earlierMemory.content)
+            }
+            let mayLead =
+                isNearest && (later.statesChange(beside: earlier) || !isNearCopy(laterMemory, of: earlierMemory))
+            if !mayLead { logit = min(logit, Self.replacingLogitMin) }
+            if logit > best?.logit ?? -.infinity { best = (later, logit) }
+        }
+        return best
+    }
+
+    /// The judge takes many near copies for changes, so it counts as unsure of them.
+    private func isNearCopy(_ later: Memory, of earlier: Memory) -> Bool {
+        Wording(later.content).isAboutOtherThing(than: Wording(earlier.content), asked: Wording(finder.query.context))
+    }
+
+    /// Returns the later, current facts that are closest to both the fact and the query.
+    private func candidates(after earlier: Fact) throws(StoreError) -> [Fact] {
+        guard var sum = finder.view.vector(earlier.row), let asked = finder.query.vector else { return [] }
+        sum.addElements(of: asked)
+        let length = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
+        guard length > 0 else { return [] }
+        var found: [Fact] = []
+        for (later, cosine) in try finder.facts(near: sum.map { $0 / length }, besides: earlier)
+        where found.count < Self.candidatesMax && cosine * Double(length) > Self.closenessMin {
+            guard later.isLater(than: earlier), later.isEnglish, try finder.correction(of: later) == nil else {
+                continue
+            }
+            found.append(later)
+        }
+        return found
+    }
+
+    /// Whether no other earlier fact is nearer to a candidate than those of the chain. It would rather replace that one.
+    private func isNearestToChain(_ later: Fact, _ chain: [Fact]) throws(StoreError) -> Bool {
+        let earlier = try finder.neighbours(of: later).filter { later.isLater(than: $0.fact) }
+        guard let own = earlier.first(where: { neighbour in chain.contains { $0.row == neighbour.fact.row } }) else {
+            return false
+        }
+        for other in earlier where other.similarity > own.similarity + Self.cosineTolerance {
+            if try mayBeReplaced(other.fact, by: later) { return false }
+        }
+        return true
+    }
+
+    /// A corrected text is replaced already, and a fact with other details may be about another user.
+    private func mayBeReplaced(_ earlier: Fact, by later: Fact) throws(StoreError) -> Bool {
+        guard try finder.correction(of: earlier) == nil else { return false }
+        let details = try FactDetails(finder.reader.memory(row: earlier.row))
+        return try !details.contradicts(FactDetails(finder.reader.memory(row: later.row)))
+    }
+}
