@@ -32,7 +32,8 @@ checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found
 # Python that imports packages of the virtual environment, and Python tests without type annotations.
 WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/% examples/%
 UNTYPED := Tests/Integration/Runners/% Tests/Integration/Manual/% Tests/Integration/Comparison/% \
-    Tests/Integration/CommandLine/members.py Tests/Integration/Defaults/% Tests/Integration/Facts/%
+    Tests/Integration/CommandLine/members.py Tests/Integration/Defaults/% Tests/Integration/Facts/% \
+    Tests/Integration/Users/%
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
@@ -306,6 +307,7 @@ eval: build model ## measure recall quality in a month, on technical texts, on g
 	$(BUILD) mneme-eval
 	@bench/month/replay $(RELEASE)
 	@bench/changes/measure $(RELEASE)
+	@bench/context/measure $(RELEASE)
 	@bench/rankings/compare $(RELEASE)
 	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
 	@$(if $(ARGUMENTS),:,bench/locomo/run $(RELEASE))

@@ -45,6 +45,12 @@ SCRIPTS = {
     "facts-changes": (
         "push", 'make --old-file=debug test-models DEBUG="$MNEME_EXECUTABLE" && '
         'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Facts/changes.py'),
+    "users": (
+        "push", "scripts/python-environment client && "
+        'MNEME="$MNEME_EXECUTABLE" .build/python-client/bin/python -B Tests/Integration/Users/cases.py'),
+    "users-application": (
+        "push", "scripts/python-environment && "
+        'MNEME="$MNEME_EXECUTABLE" .build/python/bin/python -B Tests/Integration/Users/application.py'),
     "facts-interfaces": (
         "push", "scripts/packages debian nodejs node-typescript && scripts/python-environment client && "
         'MNEME="$MNEME_EXECUTABLE" .build/python-client/bin/python -B Tests/Integration/Facts/interfaces.py'),

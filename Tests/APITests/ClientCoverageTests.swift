@@ -25,17 +25,20 @@ struct ClientCoverageTests {
         "archiveMemories": "forget_all", "forgetMemory": "forget", "acquireLease": "lease", "renewLease": "lease",
         "releaseLease": "lease",
         "writeRecords": "write", "readRecords": "read", "listSpaces": "spaces",
+        "getContext": "context", "rememberMany": "remember_many", "listPending": "pending", "approve": "approve",
+        "reject": "reject", "exportNamespace": "export_user",
     ]
 
     private static let leftOutOfSwift: [String] = [
         "recallByBody", "archiveMemories", "forgetMemory", "writeRecords", "readRecords", "listSpaces",
+        "getContext", "rememberMany", "listPending", "approve", "reject", "exportNamespace",
     ]
     private static let leftOutOfPython: [String] = [
         "recall", "searchMemories", "linkMemories", "eraseMemory", "getErasure", "listErasures", "getStatus",
         "listMembers", "addMember", "removeMember", "promoteMember", "changeMembers", "transferLeadership",
     ]
     private static let leftOutOfBoth: [String] = [
-        "listAgents", "registerAgent", "listPending", "approve", "reject", "getBackup", "forgetPeer", "getRegister",
+        "listAgents", "registerAgent", "getBackup", "forgetPeer", "getRegister",
         "setRegister", "listWebhooks", "resendWebhook", "foundFleet", "addShard", "removeShard", "replaceShard",
         "getFleet", "listContradictions", "registerEntity", "findEntity", "invalidateLink", "walkGraph", "getTimeline",
         "unlinkMemories", "listLinks", "removePending", "getRetention", "setRetention", "planUndo", "listAudit",
@@ -48,7 +51,7 @@ struct ClientCoverageTests {
         "getStandard", "setStandard", "getTaxonomy", "getCapabilities", "getHealth", "getMetricsV1", "getStats",
         "getOpenAPI", "findOwners", "listShards", "getDigests", "getRowDigests", "getNodeMetrics", "clearModel",
         "checkModel", "useModel", "getLiveness", "callMCP", "getMetrics", "getReadiness", "checkDuplicate", "exportAll",
-        "callAgentMCP", "listErasable", "exportNamespace", "listSimilarPlaces",
+        "callAgentMCP", "listErasable", "listErased", "listSimilarPlaces",
         "importExport", "pushChanges", "listChanged", "getFeed", "getFeedQuery", "importRows",
     ]
 

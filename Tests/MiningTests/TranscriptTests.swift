@@ -39,6 +39,14 @@ struct TranscriptTests {
         #expect(Self.texts(records) == [#""Port?"="6543""#, "Host? db2", "Use pnpm"])
     }
 
+    @Test func `what the agent says through a tool is kept, and the arguments of other tools are not`() {
+        let records = ["SendUserMessage", "Bash"].map { (tool: String) in
+            let input: JSONValue = ["message": .string("from \(tool)")]
+            return Self.claude("assistant", [["type": "tool_use", "name": .string(tool), "input": input]])
+        }
+        #expect(Self.texts(records) == ["from SendUserMessage"])
+    }
+
     @Test(arguments: 0..<20 as Range<UInt64>)
     func `after any rewinds, the surviving turns are kept with their parallel branches`(seed: UInt64) {
         var random = SplitMix64(seed: seed)

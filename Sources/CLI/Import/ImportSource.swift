@@ -36,11 +36,12 @@ public enum ImportTable: String, Sendable, CaseIterable {
     /// the rows imported after them.
     case standards
     case records
+    case subtreeRules = "subtree_rules"
 }
 
 /// An import source for a JSON export. An export from v0.6.3 contains only memories and links.
 struct JSONImportSource: ImportSource {
-    static let formatVersionMax = 5
+    static let formatVersionMax = 6
     private let rows: [ImportTable: [JSONValue]]
     private var offsets: [ImportTable: Int] = [:]
     /// The records, if they were taken out of the export before it was parsed.
@@ -55,7 +56,8 @@ struct JSONImportSource: ImportSource {
             value = try JSONValue.parse(bytes)
         } catch {
             throw ToolError(
-                "\(path) is neither a database nor a JSON export: \(error). Convert other formats to JSON Lines")
+                "\(path) is neither a database nor a JSON export: \(error). Convert other formats to JSON Lines; "
+                    + "examples/csv_to_jsonl.py does that for CSV")
         }
         try self.init(value, path: path)
     }
@@ -95,8 +97,9 @@ struct JSONImportSource: ImportSource {
     }
 
     var counts: [(table: ImportTable, rows: Int)] {
-        ImportTable.allCases.compactMap { table in rows[table].map { (table, $0.count) } }
-            + (spool.map { [(.records, $0.count)] } ?? [])
+        ImportTable.allCases.compactMap { table in
+            (table == .records ? spool?.count ?? rows[table]?.count : rows[table]?.count).map { (table, $0) }
+        }
     }
 
     mutating func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue] {

@@ -15,11 +15,11 @@ struct ImportSplitter {
 
     init(_ client: MemoryClient) { self.client = client }
 
-    /// Groups rows by shard. Those without one are left to the node: all rows outside a fleet, and the signers.
+    /// Groups rows by shard. Those without one are left to the node: all rows outside a fleet, signers and rules.
     mutating func split(
         _ rows: [JSONValue], of table: ImportTable, _ report: inout Importer.Report
     ) async throws(ToolError) -> [(shard: String?, rows: [JSONValue])] {
-        guard isFleet, table != .signers else { return [(nil, rows)] }
+        guard isFleet, table != .signers, table != .subtreeRules else { return [(nil, rows)] }
         let homes = rows.map { self.homes(of: $0, in: table) }
         let names = Array(Set(homes.joined()))
         guard let found = try await owners(of: names) else {

@@ -197,6 +197,7 @@ public struct Importer: Sendable {
 
     /// Returns the export format that makes an older node refuse the rows, if it would otherwise ignore or misread them.
     private static func formatVersion(of rows: [JSONValue], in table: ImportTable) -> Int? {
+        if table == .subtreeRules { return 6 }
         guard table == .pending else { return table == .records ? 3 : nil }
         let waiting = rows.filter { $0["status"] == "pending" }.compactMap { $0["payload"] }
         return waiting.contains { $0["supersedes"] != nil || $0["archive_reason"] != nil } ? 5 : nil

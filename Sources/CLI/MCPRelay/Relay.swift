@@ -174,7 +174,7 @@ public actor Relay {
         let start = ContinuousClock.now
         do { return try await resolver.project(of: checkout, to: intent) } catch is ClientError {
             do { _ = try await link.call("ping", [:], since: start) } catch {
-                throw CallFailure("\(error)\nNothing was written.")
+                throw CallFailure("\(error)" + (intent == .read ? "" : "\nNothing was written."))
             }
             return try await patientResolver.project(of: checkout, to: intent)
         }

@@ -1,4 +1,4 @@
-// The calls that erase a memory's text from all nodes and report the progress. They need `admin` in all namespaces.
+// The calls that erase a memory's text from all nodes and report the progress. They need `admin`.
 
 import JSON
 

@@ -99,6 +99,6 @@ struct Route: Sendable {
             ModelRoutes.all, MembershipRoutes.all, BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all,
             AuditRoutes.all, SubtreeRoutes.all, HistoryRoutes.all, WatchRoutes.all, FleetRoutes.all, ShardRoutes.all,
             FeedRoutes.all, RecordRoutes.all, ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
-            MoveRoutes.all, TransferRoutes.subtreeExport, OpenAPIDocument.routes,
+            ContextRoutes.all, MoveRoutes.all, TransferRoutes.subtreeExport, OpenAPIDocument.routes,
         ].joined())
 }

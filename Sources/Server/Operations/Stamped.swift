@@ -25,7 +25,7 @@ public struct Stamped<Value: Sendable>: Sendable {
     /// Nil if the store was not accessed.
     public var stamp: StateStamp?
 
-    func with<Other>(_ other: Other) -> Stamped<Other> { Stamped<Other>(value: other, stamp: stamp) }
+    public func with<Other>(_ other: Other) -> Stamped<Other> { Stamped<Other>(value: other, stamp: stamp) }
 }
 
 extension Stamped: Codable where Value: Codable {}

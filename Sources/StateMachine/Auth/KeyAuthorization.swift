@@ -105,6 +105,10 @@ extension ApplyContext {
         case .signer(let signer): return denialReason(forActingAs: MemorySignature.agent(ofSigner: signer.name))
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
+        // The erasure checks the namespace of its memory.
+        case .erase where meta.has(.subtreeAdminErases) && permit.administersOnlySubtrees: return nil
+        case .eraseRecords(let erase) where meta.has(.subtreeAdminErases):
+            return permit.denialReason(for: .admin, inAllOf: erase.selection)
         case .erase, .eraseRecords, .reportScrub: return everywhere(.admin)
         case .model, .setPassages, .retention, .capacity, .trimHistory, .fleet:
             return everywhere(.admin)

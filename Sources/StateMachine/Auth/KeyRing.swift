@@ -30,6 +30,9 @@ public final class Permit: Sendable {
     /// Whether the key has a single role in a namespace.
     public func may(_ role: Access, in namespace: String) -> Bool { namespaces(for: role)?.contains(namespace) ?? true }
 
+    /// Whether the key has `admin` in some namespaces, but not in all.
+    public var administersOnlySubtrees: Bool { namespaces(for: .admin)?.isEmpty == false }
+
     /// The prefix of a denial reason that comes from the caller's key rather than from a policy.
     public static let denialPrefix = "the key: "
 

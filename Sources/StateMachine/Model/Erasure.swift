@@ -13,6 +13,9 @@ public struct Erasure: Hashable, Sendable {
         self.at = at
     }
 
+    /// The id without the hash of erased records.
+    public var shownID: String { id.hasPrefix(EraseRecordsCommand.erasureID) ? EraseRecordsCommand.erasureID : id }
+
     /// The id under which the scrub after a move between shards is listed.
     package static let moveID = "(move)"
 }

@@ -158,6 +158,15 @@ extension RecordRange {
 }
 
 extension Permit {
+    /// Returns the reason why the key lacks a role in some part of the selection, or nil if it has it in all.
+    public func denialReason(for role: Access, inAllOf selection: RecordSelection) -> String? {
+        let namespace = selection.space.namespace
+        if let reason = denialReason(for: role, in: namespace) { return reason }
+        guard selection.isPrefix, namespaces(for: role) != nil else { return nil }
+        guard NamespaceSet(role, by: key.grants.filter(\.isSubtree))?.contains(namespace) == false else { return nil }
+        return "\(Self.denialPrefix)it has no right '\(role.names.joined())' below '\(namespace)'"
+    }
+
     /// Returns the reason why the key has a role in no part of the selection, or nil if it has the role in some part.
     public func denialReason(for role: Access, in selection: RecordSelection) -> String? {
         guard selection.ranges(within: namespaces(for: role)).isEmpty else { return nil }

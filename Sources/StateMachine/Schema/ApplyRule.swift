@@ -73,6 +73,10 @@ extension ApplyRule {
     static let importLowersOwnRank = trustedTime
     /// The links that a store makes by itself count as the importer's own.
     static let importTakesStoreLinks = trustedTime
+    /// `admin` in a subtree may erase there.
+    static let subtreeAdminErases = trustedTime
+    /// The list of erasures has a hash of an erased space of records.
+    static let erasedSpacesAreListed = trustedTime
     /// A text can have `Passages.vectorsMax` vectors.
     package static let everyPassageHasVector = trustedTime
 }

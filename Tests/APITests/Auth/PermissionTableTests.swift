@@ -164,6 +164,8 @@ struct PermissionTableTests {
         "subtrees": "{'pattern':'else','governance':{'write':'any'}}",
         "moves": "{'pattern':'else','to':'s2'}", "hold": "{'ttl_seconds':9}",
         "remember": "{'content':'new','namespace':'vault'}",
+        "many": "{'items':[{'content':'new','namespace':'vault'}]}",
+        "context": "{'namespace':'vault','query':'lantern vault'}",
         "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
         "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}", "POST /api/v2/memories/m1/forget": "{}",
         "entities": "{'canonical_name':'e','namespace':'vault'}",
@@ -229,7 +231,7 @@ struct PermissionTableTests {
         if line.contains("erasable") || line.contains("v2/export") {
             return await node.call(line + "?namespace=vault", by: agent)
         }
-        if line.contains("erasures") { return await node.call(line, by: agent) }
+        if line.contains("erasures") || last == "erased" { return await node.call(line, by: agent) }
         if line.hasPrefix("GET"), ["history", "retention", "feed", "model"].contains(last) {
             return await node.call(aimed(line), by: agent)
         }

@@ -25,6 +25,7 @@ struct RecallWireTests {
         (query.isPrompt, query.isModelEnglish) = (true, true)
         query.wantsLaterFacts = true
         query.mayBeReordered = true
+        query.wantsExchanges = true
         query.isMemoryText = true
         query.omitsSuperseded = true
         query.isModelCentred = true

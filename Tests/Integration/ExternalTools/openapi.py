@@ -158,6 +158,8 @@ def memories(call):
     assert call("correctMemory", {"content": "a newer fact"}, id=one)["id"] != one
     fact = call("remember", {"content": "a lasting fact"})
     assert fact["created"]
+    assert call("rememberMany", {"items": [{"content": "a lasting fact"}]})["results"][0]["id"] == fact["id"]
+    assert fact["id"] in call("getContext", {"namespace": "global", "query": "a lasting fact"})["ids"]
     assert call("forgetMemory", {}, id=fact["id"])["id"] == fact["id"]
     assert call("getHistory", id=two)["removed"]
     assert call("planUndo", agent_id="ada", since="2020-01-01")["steps"]
@@ -232,13 +234,15 @@ def node(call):
     erasure = call("eraseMemory", {"wait_ms": 0}, id=store(call, "to erase")["id"])["erasure"]
     until("the erasure", lambda: call("getErasure", erasure=str(erasure))["complete"])
     call("eraseRecords", {"prefix": ["erased"], "key": "k", "wait_ms": 0})
-    assert call("listErasures")["erasures"]
+    assert len(call("listErasures")["erasures"]) == len(call("listErased")["erasures"]) > 0
     erasable = call("listErasable", namespace="nobody")
     assert "have synced with this one" in erasable.pop("warning")
     assert erasable == {
-        "ids": [], "moved": [], "copies": [], "derived": [], "similar_namespaces": [], "similar_spaces": []}
+        "ids": [], "moved": [], "copies": [], "derived": [], "similar_namespaces": [], "similar_spaces": [],
+        "user_spaces": []}
     assert call("exportNamespace", namespace="nobody")["memories"] == []
-    assert call("listSimilarPlaces", namespace="nobody") == {"namespaces": [], "spaces": [], "scopes": []}
+    assert call("listSimilarPlaces", namespace="nobody") == {
+        "namespaces": [], "spaces": [], "scopes": [], "user_spaces": []}
     held = {"token": call("acquireLease", {"ttl_secs": 600}, name="job")["token"]}
     call("acquireLease", {"ttl_secs": 600, "wait_secs": 0}, name="job", expect=[409])
     call("renewLease", {**held, "ttl_secs": 900}, name="job")

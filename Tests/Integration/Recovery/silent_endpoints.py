@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from processes import Cluster, Sandbox, free_port, until  # noqa: E402
+from processes import Cluster, Node, Sandbox, free_port, until  # noqa: E402
 
 EVENTS = {
     "claude": ["SessionStart", "SubagentStart", "UserPromptSubmit"],
@@ -38,12 +38,13 @@ def silent(kind: str) -> Iterator[str]:
         yield f"{address[0]}:{address[1]}"
 
 
-def hook(sandbox: Sandbox, client: str, event: str, endpoints: list[str], *flags: str) -> str:
+def hook(sandbox: Sandbox, client: str, event: str, endpoints: list[str], *flags: str, session: str = "") -> str:
     entry = {"command": sandbox.mneme, "args": ["mcp", "--profile=agent", f"--endpoints={','.join(endpoints)}", *flags]}
     file = sandbox.home / ("entry.toml" if client == "codex" else "entry.json")
     table = "[mcp_servers.mneme]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in entry.items())
     file.write_text(table if client == "codex" else json.dumps({"mcpServers": {"mneme": entry}}))
     sent = {"hook_event_name": event, "prompt": "when do we deploy", "cwd": str(sandbox.home / "shop")}
+    sent["session_id"] = session
     command = [sandbox.mneme, "mcp", "hook", "--client", client, "--file", str(file)]
     start = time.monotonic()
     done = subprocess.run(command, input=json.dumps(sent), env=sandbox.environment, capture_output=True, text=True)
@@ -66,6 +67,15 @@ def check(sandbox: Sandbox, serving: list[str], kind: str) -> None:
         assert "Tuesdays" in output, output
 
 
+def check_failed_start(sandbox: Sandbox, node: Node) -> None:
+    """The first prompt that reaches the store gives the pinned memories, and no later one does."""
+    node.call("POST", "/api/v2/remember", {"content": "Answers are short", "namespace": "shop", "pin": True})
+    with silent("refuses") as down:
+        hook(sandbox, "claude", "SessionStart", [down], session="late")
+    outputs = [hook(sandbox, "claude", "UserPromptSubmit", [node.endpoint], session="late") for _ in range(2)]
+    assert ["Answers are short" in output for output in outputs] == [True, False], outputs
+
+
 def check_rate_limit(sandbox: Sandbox, endpoint: str) -> None:
     """A hook makes several requests, so it has to wait for this key's limit."""
     create = ["keys", "create", f"--endpoints={endpoint}"]
@@ -84,4 +94,5 @@ if __name__ == "__main__":
               tolerated=(OSError, AssertionError))
         for silence in ("refuses", "hangs", "drops"):
             check(home, [node.endpoint for node in nodes], silence)
+        check_failed_start(home, nodes[0])
         check_rate_limit(home, nodes[0].endpoint)

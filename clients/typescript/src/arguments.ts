@@ -36,7 +36,7 @@ const flag = rule("true or false", (value) => typeof value === "boolean");
 const number = rule("a finite number", Number.isFinite);
 const count = rule("an integer that is not negative", (value) => Number.isSafeInteger(value) && value >= 0);
 const word = rule("1 to 128 visible ASCII characters", matches(/^[!-~]{1,128}$/));
-const time = rule(
+export const time = rule(
   "a valid Date or a time in RFC 3339",
   (value) => (kindOf(value) === "Date" ? !Number.isNaN(value.getTime()) : matches(/^\d{4}-/)(value)),
   (value) => (typeof value === "string" ? value : value.toISOString()));
@@ -72,7 +72,7 @@ const SETTINGS: Record<string, Rule> = {
   confidence: number, minScore: number, ttlSecs: number,
   subtree: flag, partial: flag, touch: flag, laterFacts: flag, snippet: flag, ifAbsent: flag, orSkip: flag,
   oldest: flag, renew: flag, withVectors: flag, descending: flag, values: flag, counts: flag, labels: flag,
-  related: flag, superseded: flag,
+  related: flag, superseded: flag, pin: flag, timeZone: text,
   tier: oneOf("short", "mid", "long"),
   order: oneOf("key", "version"),
   consistency: oneOf("linearizable", "lease", "stale"),

@@ -3,19 +3,19 @@ import { Credentials } from "./credentials.js";
 import { Endpoint, parseEndpoints } from "./endpoints.js";
 import { Lease } from "./leases.js";
 import { LocalNode } from "./local.js";
-import { Memories } from "./memories.js";
 import { Records } from "./records.js";
 import { Cluster, Session } from "./session.js";
 import type {
   CallOptions, ClientOptions, ConnectOptions, LeaseOptions, LeaseStatus, OpenOptions, WatchOptions,
 } from "./types.js";
+import { Users } from "./users.js";
 import { decode } from "./values.js";
 import { Watch } from "./watch.js";
 
 const CLIENT = "timeoutMs agentId consistency ifLease";
 
 /** A client from `connect`, `open` or `temporary`. Create one and share it. */
-export class Client extends Memories {
+export class Client extends Users {
   readonly records: Records;
   /** The addresses of the nodes. */
   readonly endpoints: readonly string[];

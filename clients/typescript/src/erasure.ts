@@ -1,5 +1,5 @@
 // Erases a subtree of namespaces, with the same requests as `mneme erase --namespace`.
-import { MnemeError, NotFound } from "./errors.js";
+import { MnemeError, NotFound, PermissionDenied } from "./errors.js";
 import { newKey, withQuery } from "./session.js";
 import type { Session } from "./session.js";
 import type { Fields, NamespaceErasure, WriteOptions } from "./types.js";
@@ -17,10 +17,15 @@ export class Eraser {
   readonly #session: Session;
   readonly #namespace: string;
   readonly #options: WriteOptions;
+  readonly #isUser: boolean;
+  /** The prefixes of records as JSON. */
+  readonly #erased = new Set<string>();
+  readonly #denied = new Set<string>();
   readonly #lists: Fields[] = [];
   readonly #reports: { shard: Shard; report: Fields }[] = [];
 
-  constructor(session: Session, namespace: string, { signal, idempotencyKey = newKey() }: WriteOptions) {
+  constructor(session: Session, namespace: string, { signal, idempotencyKey = newKey() }: WriteOptions, isUser = false) {
+    this.#isUser = isUser;
     // A stale list of ids would lack the newest memories.
     this.#session = session.with({ consistency: "linearizable" });
     this.#namespace = namespace;
@@ -52,7 +57,9 @@ export class Eraser {
   async #eraseOn(shard: Shard): Promise<void> {
     const list = await this.#get(shard, withQuery("/api/v2/erasable", { namespace: this.#namespace }));
     this.#lists.push(list);
-    const prefixes = await this.#recordPrefixes(shard, list.label_shards ?? []);
+    const stated: string[][] = this.#isUser ? list.user_spaces : [];
+    // The namespace as it was given comes last, because a key may lack the right to the others.
+    const prefixes = [...stated, ...(await this.#recordPrefixes(shard, list.label_shards ?? [])).reverse()];
     for (const [index, id] of list.ids.entries()) {
       const more = index + 1 < list.ids.length || prefixes.length > 0;
       await this.#start(undefined, `/api/v2/memories/${encodeURIComponent(id)}/erase`, { more }).catch((error) => {
@@ -62,7 +69,14 @@ export class Eraser {
       this.ids.push(id);
     }
     for (const [index, prefix] of prefixes.entries()) {
-      await this.#start(shard, "/api/v2/erase", { prefix, labels: true, more: index + 1 < prefixes.length });
+      try {
+        await this.#start(shard, "/api/v2/erase", { prefix, labels: true, more: index + 1 < prefixes.length });
+        this.#erased.add(JSON.stringify(prefix));
+      } catch (error) {
+        const isOwn = prefix.length > 1 && prefix.join("/") === this.#namespace;
+        if (!(error instanceof PermissionDenied) || error.status !== 403 || isOwn) throw error;
+        if (stated.includes(prefix)) this.#denied.add(JSON.stringify(prefix));
+      }
     }
   }
 
@@ -98,7 +112,8 @@ export class Eraser {
   #result(complete: boolean): NamespaceErasure {
     const union = (key: string): string[] => [...new Set(this.#lists.flatMap((list) => list[key] ?? []))].sort();
     const ids = new Set(union("ids"));
-    const spaces: string[][] = this.#lists.flatMap((list) => list.similar_spaces);
+    const similar: string[][] = this.#lists.flatMap((list) => list.similar_spaces);
+    const spaces = new Set([...similar.map((space) => JSON.stringify(space)), ...this.#denied]);
     const result: NamespaceErasure = {
       ids: [...ids],
       records: this.#reports.reduce((sum, { report }) => sum + (report.records ?? 0), 0),
@@ -106,7 +121,7 @@ export class Eraser {
       moved: union("moved"),
       derived: union("derived").filter((id) => !ids.has(id)),
       similarNamespaces: union("similar_namespaces"),
-      similarSpaces: [...new Map(spaces.map((space) => [JSON.stringify(space), space])).values()],
+      similarSpaces: [...spaces].filter((space) => !this.#erased.has(space)).map((space) => JSON.parse(space)),
     };
     const warnings = [...new Set(this.#warnings(result))];
     for (const warning of warnings) process.emitWarning(warning, "MnemeWarning");
@@ -122,7 +137,8 @@ export class Eraser {
     for (const name of result.similarNamespaces) {
       yield `not erased: a namespace ${similar} erase({ namespace: ${JSON.stringify(name)} })`;
     }
-    for (const space of result.similarSpaces) {
+    for (const space of this.#denied) yield `not erased: the user's records in ${space}, where this key lacks admin`;
+    for (const space of result.similarSpaces.filter((each) => !this.#denied.has(JSON.stringify(each)))) {
       yield `not erased: records ${similar} records.erase({ prefix: ${JSON.stringify(space)}, labels: true })`;
     }
     if (result.ids.length + result.records + result.moved.length === 0) {

@@ -1,4 +1,5 @@
 export { Client, connect, open, stop, temporary } from "./client.js";
+export { userNamespace } from "./users.js";
 export * from "./errors.js";
 export * from "./types.js";
 export type { Lease } from "./leases.js";

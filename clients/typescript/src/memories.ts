@@ -16,11 +16,13 @@ const V1 = "/api/v1/memories";
 const V2 = "/api/v2/memories";
 const RECALL_LIMIT_MAX = 50;
 const BATCH_MAX = 1000;
+const ITEMS_MAX = 100;
+const ITEM_BYTES_MAX = 500_000;
 const TEXT = `namespace tags metadata ttlSecs ${WRITE}`;
 const REMEMBER = `${TEXT} related`;
 const SCOPE = "namespace subtree filter signal";
 const SEARCH = `${SCOPE} since until limit partial`;
-const RECALL = `${SEARCH} tags budgetTokens touch minScore laterFacts snippet superseded`;
+const RECALL = `${SEARCH} tags budgetTokens touch minScore laterFacts snippet superseded timeZone`;
 const AUTHOR_IS_RESERVED = "metadata.agent_id is set by the node; use the client's option agentId, or another name";
 
 /** The authors of the memories that this process has read, which may be deleted by now or belong to another store. */
@@ -78,7 +80,7 @@ function hasEmptyPart(filter: unknown): boolean {
 }
 
 /** Returns a handler that adds the results of a call's earlier writes to its error. */
-function reporting(completed: unknown[], what: string): (error: unknown) => never {
+export function reporting(completed: unknown[], what: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof MnemeError)) throw error;
     const message = `${error.message} (the call stopped after ${completed.length} ${what})`;
@@ -105,6 +107,24 @@ function extend<T>(page: Page<T>, request: Fields, { body, position }: Reply): P
   return page;
 }
 
+/** Returns how far the clock of a time zone, or of this machine, is ahead of UTC now. */
+export function utcOffsetMinutes(timeZone?: string): number {
+  if (timeZone === undefined) return -new Date().getTimezoneOffset();
+  const name = new Date().toLocaleString("en", { timeZone, timeZoneName: "longOffset" as "long" });
+  const [, sign = "+", hours = 0, minutes = 0] = /GMT([+-])(\d+):(\d+)/.exec(name) ?? [];
+  return (sign === "+" ? 1 : -1) * (60 * Number(hours) + Number(minutes));
+}
+
+/** Returns the items of the next request, which are at least one. */
+function firstBatch(items: Fields[]): Fields[] {
+  let bytes = 0;
+  return items.filter((item, index) => (bytes += Buffer.from(stringify(item)).length) <= ITEM_BYTES_MAX || index === 0);
+}
+
+function remembered(body: Fields): Remembered {
+  return decode({ ...body, related: (body.related ?? []).map(memory) });
+}
+
 /** The methods of `Client` for memories. An id is whole, or a unique prefix of at least 6 characters. */
 export class Memories {
   readonly #session: Session;
@@ -116,14 +136,15 @@ export class Memories {
 
   /** Stores a text. It replaces no other, and the same text, tags and metadata again give the same memory. */
   async remember(content: string, options: FactOptions = {}): Promise<Remembered> {
-    const request = { ...fields(options, `${REMEMBER} createdAt`), content: prose(content, "content") };
+    const request = { ...fields(options, `${REMEMBER} createdAt pin`), content: prose(content, "content") };
     warnIfDropped(await this.#otherAuthor(request, options));
-    return this.#remember(writable(request), options);
+    return remembered((await this.#session.write("POST", "/api/v2/remember", writable(request), options)).body);
   }
 
   /**
-   * Remembers texts or chat messages in order. `role` and `name` become metadata. System messages, tool calls and
-   * reasoning are left out, and `skipped` lists the items that have nothing else. After an error the items in its
+   * Remembers texts or chat messages in order. `role` and `name` become metadata, and `createdAt` or `timestamp` the
+   * date. System messages, tool calls and reasoning
+   * are left out, and `skipped` lists the items that have nothing else. After an error the items in its
    * `completed` remain. Repeating the call doubles none, and stores no text again that has been corrected.
    */
   async rememberMany(items: readonly ChatItem[], options: RememberOptions = {}): Promise<RememberedList> {
@@ -134,9 +155,18 @@ export class Memories {
     const { signal, idempotencyKey = newKey() } = options;
     const results: Remembered[] = [];
     const report = reporting(results, `of ${messages.length - skipped.length} texts`);
-    for (const { content, metadata } of messages.flatMap((message) => message ?? [])) {
-      const request = { ...shared, ...(metadata && { metadata: { ...metadata, ...shared.metadata } }), content };
-      results.push(await this.#remember(request, { signal, idempotencyKey }, String(results.length)).catch(report));
+    const all = messages.flatMap((message) => message ?? []).map(({ content, metadata, time }) => ({
+      ...shared, ...(metadata && { metadata: { ...metadata, ...shared.metadata } }), content,
+      created_at: shared.ttl_secs === undefined ? time : undefined,
+    }));
+    while (results.length < all.length) {
+      const offset = results.length;
+      const request = { items: firstBatch(all.slice(offset, offset + ITEMS_MAX)), offset };
+      const sent = this.#session.write("POST", "/api/v2/remember/many", request, { signal, idempotencyKey }, "many");
+      for (const result of (await sent.catch(report)).body.results) {
+        results.push(remembered(result));
+        if (result.warning) process.emitWarning(result.warning, "MnemeWarning");
+      }
     }
     return Object.defineProperty(results, "skipped", { value: skipped }) as RememberedList;
   }
@@ -150,10 +180,10 @@ export class Memories {
 
   /** Returns the current memories that best match a query, best first: 10 by default, and at most 50. */
   async recall(query: string, options: RecallOptions = {}): Promise<Page<ScoredMemory>> {
+    const { time_zone: zone, ...rest } = fields(options, RECALL, { tags: someTags });
     const request = {
-      limit: 10, versions: true, context: prose(query, "query"), utc_offset_minutes: -new Date().getTimezoneOffset(),
-      superseded: false,
-      ...fields(options, RECALL, { tags: someTags }),
+      limit: 10, versions: true, context: prose(query, "query"), utc_offset_minutes: utcOffsetMinutes(zone),
+      superseded: false, ...rest,
     };
     if (request.limit > RECALL_LIMIT_MAX) throw new TypeError(`limit must be at most ${RECALL_LIMIT_MAX}; use list()`);
     const page = extend(newPage<ScoredMemory>(), request, await this.#session.read("/api/v1/recall", request, options));
@@ -295,11 +325,6 @@ export class Memories {
   ): Promise<Memory & { warning?: string }> {
     const body = { ...fields(options, `ifVersion ${WRITE}`), version: version(earlier, "version") };
     return versioned(await this.#act(id, "revert", body, options));
-  }
-
-  async #remember(request: Fields, options: WriteOptions, part?: string): Promise<Remembered> {
-    const { body } = await this.#session.write("POST", "/api/v2/remember", request, options, part);
-    return decode({ ...body, related: (body.related ?? []).map(memory) });
   }
 
   async #archive(ids: string[], options: WriteOptions, part?: string): Promise<string[]> {

@@ -1,11 +1,14 @@
 // Finds what was said in the messages of chat SDKs.
-import { anyText, prose, text } from "./arguments.js";
+import { anyText, prose, text, time } from "./arguments.js";
 import { InvalidRequest } from "./errors.js";
 import type { Fields } from "./types.js";
 
 // The node's rules for a text. A tool's result that breaks them is skipped. The node refuses other texts in turn.
 const TEXT_BYTES_MAX = 65_536;
 const CONTROL = /(?![\t\n]|\r\n)\p{Cc}/u;
+
+// This is in the year 5138.
+const SECONDS_MAX = 1e11;
 
 // LangChain has the role as the message's type.
 const ROLES = new Map([["human", "user"], ["ai", "assistant"], ["system", "system"], ["tool", "tool"]]);
@@ -39,7 +42,15 @@ function contentOf(item: any, hasRole: boolean, name: string): string {
   return parts.flatMap((part) => textsOf(part, name)).join("\n");
 }
 
-/** Returns the content and the metadata of an item of `rememberMany`, or undefined if it is to be skipped. */
+/** Returns when a message was sent, if it says so. A number counts seconds or milliseconds since 1970. */
+function timeOf(message: any, name: string): string | undefined {
+  const sent = message.createdAt ?? message.created_at ?? message.timestamp ?? "";
+  if (sent === "") return undefined;
+  const date = typeof sent === "number" ? new Date(sent > SECONDS_MAX ? sent : 1000 * sent) : sent;
+  return time(date, `the time of ${name}`);
+}
+
+/** Returns the content, the time and the metadata of an item of `rememberMany`, or undefined if it is to be skipped. */
 export function readMessage(item: any, index: number): Fields | undefined {
   const name = `item ${index}`;
   const role = item?.role ?? ROLES.get(item?.getType?.() ?? item?.type);
@@ -53,7 +64,7 @@ export function readMessage(item: any, index: number): Fields | undefined {
     if (isTool) check(content.trim(), name);
     const speaker = message.name?.trim?.() ? prose(message.name, "name") : message.name || undefined;
     const metadata = role === undefined ? undefined : { role: text(role, "role"), name: speaker };
-    return { content: prose(content, name), metadata };
+    return { content: prose(content, name), metadata, time: timeOf(message, name) };
   } catch (error) {
     if (!isTool) throw error;
     process.emitWarning(`skipped a tool's result: ${(error as Error).message}`, "MnemeWarning");

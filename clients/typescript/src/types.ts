@@ -80,6 +80,8 @@ export interface RememberOptions extends WriteOptions, Annotations {
 export interface FactOptions extends RememberOptions {
   /** The date of a fact of the past. Only the same date gives the same memory. It excludes `ttlSecs`. */
   createdAt?: Date | string;
+  /** Whether every `context` of the namespace has the text. */
+  pin?: boolean;
 }
 
 export interface Standing {
@@ -142,6 +144,27 @@ export interface RecallOptions extends SearchOptions {
   snippet?: boolean;
   /** Also returns corrected memories, after their corrections. */
   superseded?: boolean;
+  /** The user's, such as `Europe/Oslo`, for words such as yesterday. Default: this machine's. */
+  timeZone?: string;
+}
+
+export type UserId = string | number | bigint;
+
+export interface ContextOptions extends Pick<RecallOptions, "filter" | "budgetTokens" | "timeZone" | "signal"> {
+  namespace: string;
+}
+
+/** A write that waits for approval. */
+export interface ApprovalRequest {
+  id: string;
+  action: "store" | "update" | "delete" | "promote";
+  namespace: string;
+  requestedBy: string;
+  requestedAt: Date;
+  /** The text that it would write. */
+  content?: string;
+  /** The text that it would replace or remove. */
+  currentContent?: string;
 }
 
 export interface ChatMessage {

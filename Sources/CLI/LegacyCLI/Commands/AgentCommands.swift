@@ -70,7 +70,10 @@ enum AgentCommands {
         }
         if call.host.isCalledAsAIMemory { rows = rows.map { $0.removing("replaces") } }
         let table = call.table(
-            rows.map { $0.adding("title", .string(PendingText.subject(of: $0))) },
+            rows.map { row in
+                row.adding("title", .string(PendingText.subject(of: row)))
+                    .adding("id", .string(MemoryText.shortID(row.string("id"))))
+            },
             [
                 "ID": "id", "STATUS": "status", "ACTION": "action_type", "NAMESPACE": "namespace", "BY": "requested_by",
                 "TITLE": "title",

@@ -4,6 +4,7 @@ import StoreAccess
 
 /// Describes a row of `GET /api/v1/pending` to the person who decides it. The caller escapes each line.
 enum PendingText {
+    private static let subjectCharactersMax = 200
     private static let fields = [
         "title", "namespace", "tier", "tags", "priority", "confidence", "expires_at", "metadata",
     ]
@@ -14,10 +15,14 @@ enum PendingText {
             + "action=\(row.string("action_type")) by=\(row.string("requested_by")) (\(row.string("requested_at")))"
     }
 
-    /// The title of the memory, with a warning if a store or a copy would overwrite another one.
+    /// The text that a request would write, or else the title of its memory, with a warning if a store or a copy would overwrite another one.
     static func subject(of row: JSONValue) -> String {
         let replaced = row["replaces"] ?? .null
-        let title = replaced["title"]?.stringValue ?? row["payload"]?.string("title") ?? ""
+        let payload = row["payload"] ?? [:]
+        let stored = replaced["title"]?.stringValue ?? payload.string("title")
+        let requested = ["store", "update"].contains(row.string("action_type")) ? payload["content"]?.stringValue : nil
+        // A given title says more than the start of a long text, but not if the text changes under it.
+        let title = requested.flatMap { replaced.isNull ? nil : String($0.prefix(subjectCharactersMax)) } ?? stored
         guard !replaced.isNull, replaced["id"] != row["payload"]?["id"] || row["action_type"] == "store" else {
             return title
         }

@@ -34,19 +34,36 @@ public struct HookContext: Sendable {
     /// - Parameter isResumed: Whether the agent still has what it was given, unlike after a compaction.
     public func atStart(isResumed: Bool) async throws -> Addition {
         if !isResumed || session.client == .gemini { session.reset() }
-        return addition(
-            try await text(of: "list", ["budget_tokens": .count(Self.startBudgetTokens)]), "for this project")
+        return startAddition(try await startText())
     }
 
-    /// Returns the memories that are relevant to a prompt.
+    /// Returns the memories that are relevant to a prompt, after those of a start that has failed.
     public func forPrompt(_ prompt: String) async throws -> Addition {
+        let start = session.lacksStart ? try await startText() : nil
+        let relevant = try await promptText(prompt)
+        // Nothing counts as given until both have arrived.
+        let parts = [start.map(startAddition), relevant.map { addition($0, "that may be relevant") }].compactMap { $0 }
+        let texts = parts.compactMap(\.text)
+        return (texts.isEmpty ? nil : texts.joined(separator: "\n"), parts.flatMap(\.notices))
+    }
+
+    private func startText() async throws -> String {
+        try await text(of: "list", ["budget_tokens": .count(Self.startBudgetTokens)])
+    }
+
+    private func startAddition(_ result: String) -> Addition {
+        session.noteStartAnswered()
+        return addition(result, "for this project")
+    }
+
+    private func promptText(_ prompt: String) async throws -> String? {
         let query = PromptText.withoutPastes(TypedText.of(prompt, isFromCodex: session.client == .codex))
-        guard query.contains(where: { $0.isLetter || $0.isNumber }) else { return (nil, []) }
+        guard query.contains(where: { $0.isLetter || $0.isNumber }) else { return nil }
         let arguments: JSONValue = [
             "budget_tokens": .count(Self.promptBudgetTokens), "limit": .count(Self.promptMemoriesMax),
             "query": .string(query), "rerank": false,
         ]
-        return addition(try await text(of: "recall", arguments), "that may be relevant")
+        return try await text(of: "recall", arguments)
     }
 
     private func text(of tool: String, _ arguments: JSONValue) async throws -> String {

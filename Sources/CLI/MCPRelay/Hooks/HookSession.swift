@@ -35,6 +35,19 @@ public struct HookSession: Sendable {
         }
     }
 
+    /// Whether the conversation began without getting an answer from the store.
+    var lacksStart: Bool { name.map { access("\(folder)/\($0).start", F_OK) == 0 } ?? false }
+
+    /// Call this before the first request of a conversation, which may never return.
+    public func noteStart() {
+        guard let name else { return }
+        do { try append("", to: "\(folder)/\(name).start") } catch {
+            Console.error("mneme: a failed start will not be repeated: \(error)")
+        }
+    }
+
+    func noteStartAnswered() { if let name { unlink("\(folder)/\(name).start") } }
+
     /// Returns the items that the conversation has not been given yet, and records them. If that fails, they are
     /// returned all the same.
     func takeNew(_ items: [String], key: (String) -> String) -> [String] {

@@ -19,6 +19,10 @@ struct UserReplies {
     mutating func texts(inClaudeCode record: JSONValue) -> [String] {
         (record["message"]?.rows("content") ?? []).flatMap { block -> [String] in
             if block["type"] == "tool_use" { tools[block.string("id")] = block.string("name") }
+            // With `--brief`, the agent speaks to the user only through this tool.
+            if block["type"] == "tool_use", block["name"] == "SendUserMessage" {
+                return [block["input"]?.string("message") ?? ""]
+            }
             guard block["type"] == "tool_result" else { return [] }
             let text = ContentBlocks(block["content"]).texts.joinedLines
             if block["is_error"] == true, Self.rejections.contains(where: text.hasPrefix) {

@@ -16,9 +16,10 @@ struct EraseSubcommand: AsyncParsableCommand {
             mneme erase 3f2a91c0 77b0e2d4 --yes --no-wait
             mneme erase --namespace users/ann
             mneme erase --status
+            mneme erase --list > erasures.jsonl
 
             The memory may be live, archived or deleted. Its copies go too, if they still have its text. Erasing needs \
-            admin in **, overrides policies and cannot be undone. Earlier backups and exports keep the text. The nodes \
+            admin in its namespace, overrides policies and cannot be undone. Earlier backups and exports keep the text. The nodes \
             continue if this command is interrupted, but one with --namespace must be repeated.
             """)
 
@@ -28,16 +29,18 @@ struct EraseSubcommand: AsyncParsableCommand {
     var namespace: [String] = []
     @Flag(name: .long, help: "Erase nothing; show the progress of recent erasures.")
     var status = false
+    @Flag(name: .long, help: "Erase nothing; print all erasures, without texts, for --repeat.")
+    var list = false
+    @Option(
+        name: .customLong("repeat"),
+        help: ArgumentHelp(
+            "After a restore, repeat the erasures of a list that came after the backup.", valueName: "file"))
+    var repeated: String?
     @OptionGroup var erasure: ErasureArguments
 
     func validate() throws {
-        if !namespace.isEmpty {
-            guard namespace.count == 1, ids.isEmpty, !status else {
-                throw ValidationError("give one --namespace, without ids or --status")
-            }
-        } else if ids.isEmpty != status {
-            throw ValidationError(
-                status ? "--status takes no id" : "give the id of a memory to erase, --namespace or --status")
+        guard [!ids.isEmpty, status, list, repeated != nil].count(where: \.self) + namespace.count == 1 else {
+            throw ValidationError("give either ids of memories, one --namespace, --status, --list or --repeat")
         }
     }
 
@@ -47,6 +50,8 @@ struct EraseSubcommand: AsyncParsableCommand {
             let reports = try await cluster.onAllShards { try await $0.erasures() }
             return await erasure.show(Array(reports.joined()), cluster, isStatus: true)
         }
+        if list { return try await RepeatedErasures(cluster: cluster).printList() }
+        if let repeated { return try await RepeatedErasures(cluster: cluster).run(from: repeated, erasure) }
         if let name = namespace.first {
             return try await NamespaceErasure(namespace: WrittenText.trimmed(name), cluster: cluster).run(erasure)
         }

@@ -84,9 +84,16 @@ struct NamespaceErasure {
         }
         while let prefix = prefixes.popLast() {
             let hasMore = !prefixes.isEmpty
-            var report = try await shard.eraseRecords([
-                "prefix": .strings(prefix), "labels": true, "more": .bool(hasMore),
-            ])
+            var report: ErasureReport
+            do throws(ClientError) {
+                report = try await shard.eraseRecords([
+                    "prefix": .strings(prefix), "labels": true, "more": .bool(hasMore),
+                ])
+            } catch {
+                // The grant of a subtree need not cover its other spellings.
+                guard error.status == 403, hasMore else { throw error }
+                continue
+            }
             // Only the last report's similar spaces remain.
             if hasMore { report.document = report.document.adding("similar_spaces", []) }
             reports.append(report)

@@ -88,7 +88,10 @@ extension MCPCommand {
             // A subagent has the id of its parent's conversation, but not the memories that were given to it.
             let isSubagent = name == "SubagentStart"
             let isStart = action == .list && !isSubagent
+            let id = isSubagent ? nil : event["session_id"]?.stringValue
+            let session = HookSession(id, of: client, in: PersonalCommand.node.directory)
             if isStart {
+                session.noteStart()
                 let report: @Sendable (String) -> Void = { cause in
                     respond(to: name, with: nil, notices: ["The agent gets no memories (see `mneme doctor`): \(cause)"])
                 }
@@ -99,8 +102,6 @@ extension MCPCommand {
             // All requests share the resolver's client, so that only the first waits for a silent endpoint.
             let resolver = ProjectResolver(try server.destination(), options: options, store: server.client.store)
             let (project, notice) = try await project(of: server, by: resolver, isStart: isStart)
-            let id = isSubagent ? nil : event["session_id"]?.stringValue
-            let session = HookSession(id, of: client, in: PersonalCommand.node.directory)
             let agent = server.agentId ?? ProcessInfo.processInfo.environment["AI_MEMORY_AGENT_ID"]
             let context = HookContext(resolver.client, agentID: agent, project: project, session: session)
             let added =

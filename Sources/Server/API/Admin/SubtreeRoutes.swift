@@ -67,7 +67,7 @@ enum SubtreeRoutes {
         return names
     }
 
-    private static func document(_ rule: SubtreeRule) -> JSONValue {
+    static func document(_ rule: SubtreeRule) -> JSONValue {
         [
             "governance": rule.policy?.json ?? .null, "pattern": .string(rule.pattern),
             "regions": .strings(rule.regions), "set_by": .nullable(rule.author),

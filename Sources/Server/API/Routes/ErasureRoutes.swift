@@ -7,13 +7,13 @@ import Operations
 enum ErasureRoutes {
     static let all: [Route] = [
         Route(
-            "POST", "/api/v2/memories/{id}/erase", .admin, erase, optionHeaders: .idempotency, id: "eraseMemory",
+            "POST", "/api/v2/memories/{id}/erase", .write, erase, optionHeaders: .idempotency, id: "eraseMemory",
             tag: .lifecycle, summary: "Remove a memory's text from the files of all nodes",
             body: ["wait_ms?": Shapes.wait, "more?": Shapes.more],
             responses: [200: Shapes.erasure, 202: Shapes.erasure],
             traits: [.optionalBody]),
         Route(
-            "POST", "/api/v2/erase", .admin, eraseRecords, optionHeaders: .idempotency, id: "eraseRecords",
+            "POST", "/api/v2/erase", .write, eraseRecords, optionHeaders: .idempotency, id: "eraseRecords",
             tag: .lifecycle, summary: "Remove records from the files of all nodes",
             body: [
                 "space?": .texts, "prefix?": .texts.described("Instead of space: this space and all below it."),
@@ -22,7 +22,8 @@ enum ErasureRoutes {
                 "more?": Shapes.more,
             ], responses: [200: Shapes.erasure, 202: Shapes.erasure]),
         Route(
-            "GET", "/api/v2/erasable", .admin, listErasable, id: "listErasable", tag: .lifecycle,
+            "GET", "/api/v2/erasable", .write, listErasable, optionHeaders: .ignored, id: "listErasable",
+            tag: .lifecycle,
             summary: "List the ids that can be erased in a namespace and below it", query: ["namespace": .text],
             responses: [200: Shapes.erasable]),
         Route(
@@ -30,7 +31,16 @@ enum ErasureRoutes {
             summary: "List the most recent erasures with their progress",
             responses: [200: ["erasures": .list(Shapes.erasure)]]),
         Route(
-            "GET", "/api/v2/erasures/{erasure}", .admin, get, id: "getErasure", tag: .lifecycle,
+            "GET", "/api/v2/erased", .admin, listErased, id: "listErased", tag: .lifecycle,
+            summary: "List all remembered erasures, to repeat them after a restore",
+            responses: [
+                200: [
+                    "erasures": .list(["at": .text, "id": .text.described("Of a memory, or `(records)` and a hash.")])
+                ]
+            ]),
+        Route(
+            "GET", "/api/v2/erasures/{erasure}", .write, get, optionHeaders: .ignored, id: "getErasure",
+            tag: .lifecycle,
             summary: "Get the progress of an erasure", responses: [200: Shapes.erasure]),
     ]
 
@@ -85,6 +95,7 @@ enum ErasureRoutes {
             "ids": .strings(value.ids), "moved": .strings(value.moved), "derived": .strings(value.derived),
             "copies": .strings(value.copies), "similar_namespaces": .strings(value.similar.namespaces),
             "similar_spaces": .array(value.similar.spaces.map { .strings($0.labels) }),
+            "user_spaces": .array(value.similar.userSpaces.map { .strings($0.labels) }),
         ]
         let sizes = value.similar.sizes.map {
             ["spaces": .count($0.spaces), "records": .count($0.records)] as JSONValue
@@ -98,6 +109,13 @@ enum ErasureRoutes {
         _ = try call.strictFields()
         let found = try await call.operations.erasures(call.caller)
         return found.response(200, ["erasures": .array(found.value.map(document))])
+    }
+
+    private static func listErased(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        let found = try await ErasureList.of(call.operations, as: call.caller)
+        let rows = ListMember(found.value) { ["at": .string($0.at), "id": .string($0.id)] }
+        return try await call.response([:], lists: ["erasures": rows], at: found.stamp)
     }
 
     private static func get(_ call: RouteCall) async throws -> APIResponse {
@@ -120,7 +138,7 @@ enum ErasureRoutes {
             ]
         }
         let document: JSONValue = [
-            "id": .string(progress.erasure.id), "erasure": .number(progress.erasure.index),
+            "id": .string(progress.erasure.shownID), "erasure": .number(progress.erasure.index),
             "at": .string(progress.erasure.at), "complete": .bool(progress.isComplete),
             "waiting_for": .array(progress.waitingFor.map { .number($0) }), "nodes": .array(nodes),
         ]
@@ -162,6 +180,7 @@ private enum Shapes {
         "copies": .texts.described("Those of ids that are identical copies in other namespaces."),
         "similar_namespaces?": .texts.described("Other spellings of the namespace that still have a text."),
         "similar_spaces?": Shape.list(.texts).described("Prefixes of other records that may be of the same person."),
+        "user_spaces?": Shape.userSpaces,
         "similar_sizes?": Shape.list(["spaces": .integer, "records": .integer]).described("What each prefix holds."),
         "label_shards?": labelShards,
     ]
@@ -173,4 +192,9 @@ private enum Shapes {
 
     static let wait = Shape.integer.range(0...ErasureRoutes.waitMillisecondsMax).described(
         "How long to wait for all members to finish; \(ErasureRoutes.waitMillisecondsDefault) by default.")
+}
+
+extension Shape {
+    static let userSpaces = Shape.list(.texts).described(
+        "For `users/ID`: the prefixes of the records that an adapter has stored for exactly that user id.")
 }

@@ -12,10 +12,24 @@ enum RememberRoutes {
             body: Shapes.text,
             responses: [200: Shapes.remembered, 201: Shapes.remembered, 202: Shape.queuedAction]),
         Route(
+            "POST", "/api/v2/remember/many", .write, rememberMany, id: "rememberMany", tag: .memories,
+            summary: "Remember texts in order, until one fails or a second has passed",
+            body: [
+                "items": .list(Shapes.text).described("At most \(itemsMax)."),
+                "offset?": .count.described("The items that earlier requests with this idempotency key have stored."),
+            ],
+            responses: [
+                200: ["results": .list(Shapes.remembered).described("Of the first items. Send the others again.")],
+                202: Shape.queuedAction,
+            ]),
+        Route(
             "POST", "/api/v2/memories/{id}/forget", .write, forget, id: "forgetMemory", tag: .memories,
             summary: "Archive a memory with the texts that it has replaced", body: ["agent_id?": .text],
             responses: [200: .warning.adding(["id": .text]), 202: Shape.queuedAction]),
     ]
+
+    private static let itemsMax = 100
+    private static let batchTime = Duration.seconds(1)
 
     private static func forget(_ call: RouteCall) async throws -> APIResponse {
         let caller = try call.claimant(call.strictFields())
@@ -29,9 +43,42 @@ enum RememberRoutes {
 
     private static func remember(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(needsBody: true)
+        let result = try await remember(fields, as: call.claimant(fields), call)
+        return result.response(result.value.status, result.value.body)
+    }
+
+    /// Only the first item can fail the request or wait for approval, so that such a response means what it does for one text.
+    private static func rememberMany(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.strictFields(needsBody: true)
+        let items = try fields.elements("items", isRequired: true)
+        let offset = min(try fields.optionalUnsigned("offset") ?? 0, .max - itemsMax)
+        guard (1...itemsMax).contains(items.count) else { throw APIFailure.badRequest("give 1 to \(itemsMax) items") }
+        func remember(at index: Int) async throws -> Stamped<(status: Int, body: JSONValue)> {
+            let item = try BodyFields(items[index], location: "items[\(index)]")
+            var caller = try call.claimant(item)
+            caller.idempotency = caller.idempotency?.part(offset + index, with: items[index].encoded())
+            return try await Self.remember(item, as: caller, call)
+        }
+        let deadline = ContinuousClock.now + batchTime
+        var last = try await remember(at: 0)
+        guard last.value.status != 202 else { return last.response(202, last.value.body) }
+        var results = [last.value.body]
+        while results.count < items.count, ContinuousClock.now < deadline {
+            do { last = try await remember(at: results.count) } catch {
+                if case .service(.outcomeUnknown)? = (error as? OperationError)?.reason { throw error }
+                break
+            }
+            guard last.value.status != 202 else { break }
+            results.append(last.value.body)
+        }
+        return last.response(200, ["results": .array(results)])
+    }
+
+    private static func remember(
+        _ fields: BodyFields, as caller: Caller, _ call: RouteCall
+    ) async throws -> Stamped<(status: Int, body: JSONValue)> {
         let namespace = try fields.optionalText("namespace") ?? "global"
         let text = try fields.requiredText("content")
-        let caller = try call.claimant(fields)
         var fact = RememberInput(text, in: namespace, source: try fields.optionalText("source") ?? "api")
         fact.pins = try fields.optionalBool("pin") ?? false
         fact.metadata = fields.present("metadata") ?? [:]
@@ -54,14 +101,21 @@ enum RememberRoutes {
                 "related": .array(related.map(\.jsonWithVersion)),
             ]
             let hint = "if this replaces a related memory, send the same content to POST /api/v2/memories/{id}/correct"
-            return result.response(
-                memory.isNew ? 201 : 200,
-                body.adding("hint", related.isEmpty ? nil : .string(hint))
-                    .adding("warning", memory.warning.map(JSONValue.string)))
+            let whole = body.adding("hint", related.isEmpty ? nil : .string(hint))
+                .adding("warning", memory.warning.map(JSONValue.string))
+            return result.with((memory.isNew ? 201 : 200, whole))
         case .waitsForApproval(let pendingID, let id):
             let renewal: ActionKind = fields.present("ttl_secs") == nil ? .promote : .update
-            return result.response(202, MemoryRoutes.pendingJSON(id == nil ? .store : renewal, pendingID, id))
+            return result.with((202, MemoryRoutes.pendingJSON(id == nil ? .store : renewal, pendingID, id)))
         }
+    }
+}
+
+extension Idempotency {
+    /// Returns the key of one item of a call, whichever request has it.
+    fileprivate func part(_ number: Int, with request: [UInt8]) -> Idempotency {
+        Idempotency(
+            key: hexadecimal(SHA256Digest.of(Array("\(key) \(number)".utf8))), requestDigest: SHA256Digest.of(request))
     }
 }
 

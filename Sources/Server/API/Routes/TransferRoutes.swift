@@ -55,6 +55,7 @@ enum TransferRoutes {
         let places: JSONValue = [
             "namespaces": .strings(found.value.namespaces),
             "spaces": .strings(found.value.spaces.map(\.namespace)),
+            "user_spaces": .array(found.value.userSpaces.map { .strings($0.labels) }),
             "scopes": .array(
                 found.value.scopes.map { ["root": .string($0.root.namespace), "scope": .string($0.scope)] }),
         ]
@@ -67,6 +68,7 @@ enum TransferRoutes {
         let export = found.value
         var lists = export.lists.mapValues { rows in ListMember(rows) { $0.raw($1.text) } }
         lists["memories"] = ListMember(export.memories)
+        if !export.rules.isEmpty { lists["subtree_rules"] = ListMember(export.rules) { SubtreeRoutes.document($0) } }
         lists["records"] = export.records.map { rows in ListMember(rows) { $0.record($1, quotesValue: true) } }
         let fields: JSONValue = [
             "count": .count(export.count), "exported_at": .string(export.at),
@@ -247,6 +249,10 @@ enum TransferRoutes {
         try addExtendedLists(of: fields, to: &batch)
         try addSignatures(of: fields, to: &batch)
         let listed = try exportedRecords(in: fields)
+        batch.rules = try rows(fields, "subtree_rules", max: ImportBatch.memoriesMax).map {
+            try ImportedRule(
+                pattern: $0.requiredText("pattern"), governance: $0.present("governance"), regions: $0.texts("regions"))
+        }
         try await call.operations.requireOwner(of: batch, and: listed, call.caller(fields))
         batch = try await call.operations.withoutForeignRows(batch, rule: rule, call.caller(fields))
         let skipsRemoved = try call.query.bool("skip_removed") ?? false
@@ -254,7 +260,9 @@ enum TransferRoutes {
         let records = try await importRecords(listed, of: fields, rule: rule, call)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
-        let errors = done.errors + (records?.report.errors ?? [])
+        // The rules come last, because their policies would otherwise apply to the rows.
+        let ruleErrors = try await ImportedRule.set(batch.rules, on: call.operations, as: call.caller(fields))
+        let errors = done.errors + (records?.report.errors ?? []) + ruleErrors
         var body = JSONObject([
             ("errors", .strings(errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
         ])
@@ -332,6 +340,7 @@ private enum Shapes {
     static let similar: Shape = [
         "namespaces": .texts.described("Other spellings of the namespace that still have a text."),
         "spaces": .texts.described("The namespaces of records that may be of the same person."),
+        "user_spaces?": Shape.userSpaces,
         "scopes": Shape.list(["root": .text, "scope": .text]).described("Pydantic AI conversations in a shared root."),
         "warning?": .text.described("Says that a list is cut."),
     ]
@@ -346,7 +355,7 @@ private enum Shapes {
         "archived_links?": Shape.anyObjects, "link_history?": Shape.anyObjects, "link_signatures?": Shape.anyObjects,
         "aliases?": Shape.anyObjects, "standards?": Shape.anyObjects,
         "set_lives?": Shape.anyObjects, "subscriptions?": Shape.anyObjects, "pending?": Shape.anyObjects,
-        "signers?": Shape.anyObjects,
+        "signers?": Shape.anyObjects, "subtree_rules?": Shape.anyObjects,
         "records?": Shape.anyObjects.described("Records, in which `json` holds the text of the value."),
     ]
 

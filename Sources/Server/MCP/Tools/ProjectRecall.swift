@@ -98,5 +98,4 @@ struct ProjectRecall {
 
 extension RecallHit {
     fileprivate var relevance: Double { parts.relevance ?? 1 }
-    var isWeak: Bool { relevance < RecallQuery.usualMinScore }
 }

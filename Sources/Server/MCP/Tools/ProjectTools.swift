@@ -91,7 +91,9 @@ enum ProjectTools {
         if call.featureTier == .keyword { query.ranking = .keyword }
         let languageHint = call.operations.languageHint(for: query)
         if call.flag(hookArgument.name) {
-            let (lines, shown) = try await fit(PromptRecall.hits(for: query, limit: limit, call), limit, project, call)
+            query.minScore = nil
+            let hits = try await PromptRecall(on: call.operations, as: call.caller).hits(for: query, limit: limit)
+            let (lines, shown) = try fit(hits, hits.count, project, call)
             call.operations.countAccess(of: shown, by: query, call.caller)
             return joined(lines.isEmpty ? [nothingRelevant] : lines, languageHint)
         }
@@ -138,7 +140,7 @@ enum ProjectTools {
         let isStart = call.flag(hookArgument.name)
         let found =
             try await isStart
-            ? StartMemories.of(project, call)
+            ? StartMemories.of(project, filter: call.filter(), on: call.operations, as: call.caller)
             : call.operations.current(
                 inProject: project, shared: call.shared, offset: offset, limit: limit + 1, filter: call.filter(),
                 call.caller
@@ -153,7 +155,7 @@ enum ProjectTools {
     private static let get = Tool("get", .reads, "Read the whole text of one memory.", [idArgument]) { call in
         let id = try call.requiredName("id")
         guard let memory = try await call.find(id)?.memory else { throw CallFailure.memoryNotFound }
-        var heading = MemoryLines.heading(memory, project: nil, call)
+        var heading = MemoryLines.heading(memory, project: nil, utcOffsetMinutes: call.utcOffsetMinutes)
         if let expiry = memory.expiresAt { heading += ", expires \(call.localDate(of: expiry))" }
         let current = try await call.operations.successor(of: memory, call.caller.afterBarrier)
         if let mark = ShownMemory.mark(supersededBy: current.map(MemoryLines.shortID)) { heading += ", " + mark }
@@ -279,5 +281,11 @@ enum ProjectTools {
 
     private static func joined(_ lines: [String], _ last: String?) -> JSONValue {
         .string((lines + [last].compactMap { $0 }).joined(separator: "\n"))
+    }
+}
+
+extension MemoryLines {
+    fileprivate init(_ hits: [RecallHit], project: String, budgetTokens: Int, _ call: ToolCall) {
+        self.init(hits, project: project, budgetTokens: budgetTokens, utcOffsetMinutes: call.utcOffsetMinutes)
     }
 }

@@ -1,6 +1,7 @@
 /// A caller's own namespace and those that it shares with others, as its grants show them.
 public struct PersonalNamespaces: Sendable {
-    /// The first namespace that the caller may write and that has its agent as a part, such as `people/sso:ada`.
+    /// The first namespace that the caller may write and that has its agent as a part, such as `people/sso:ada`, or else
+    /// its only writable subtree. That must have a parent, because `users` is read with the namespace of every user.
     public let own: String?
     /// The patterns that the caller may read, except those that hold the personal namespaces of other people.
     public let shared: [String]
@@ -14,7 +15,8 @@ public struct PersonalNamespaces: Sendable {
         let writable = grants(.write).map(\.root).filter { "/\($0)/".contains("/\(key?.agentID ?? "")/") }
         let personal = writable + (key?.provider?.rules.compactMap(ClaimRule.personalPrefix) ?? [])
         permit = caller.permit
-        own = writable.first
+        let only = grants(.write).count == 1 ? grants(.write).first : nil
+        own = writable.first ?? only.flatMap { NamespacePath.isHierarchical($0.root) ? $0.root : nil }
         shared = grants(.read).filter { grant in
             writable.contains(grant.root) || !grant.isSubtree
                 || !personal.contains { $0.isBelow(namespace: grant.root) }

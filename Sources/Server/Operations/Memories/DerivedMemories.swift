@@ -23,7 +23,7 @@ extension MemoryOperations {
         searcher.client = caller.client
         let shards = service.fleet()?.shards ?? []
         let others = shards.map(\.name).filter { $0 != fleetView.shardName }
-        var sender = Caller.fleet
+        var sender = caller.readableNamespaces == nil ? Caller.fleet : caller.detached
         sender.routing.skipsDownShards = true
         let given = Set(ids)
         var hasText = Dictionary(uniqueKeysWithValues: given.map { ($0, false) })

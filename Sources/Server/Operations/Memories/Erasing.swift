@@ -53,6 +53,7 @@ extension MemoryOperations {
             try await authorizeErasure(caller)
         }
         let command = EraseCommand(id: try await erasedID(of: target, given: id, caller))
+        try await SubtreeAdministrator(caller, on: self)?.authorize(erasing: command.id)
         // The search scans the store. For a series, `erasableIDs` does that once.
         let seeksCopies = !hasMore && caller.routing.confinedShard == nil
         let copies = seeksCopies ? try await IdenticalCopies(operations: self).erase(of: command.id, caller) : []
@@ -64,7 +65,7 @@ extension MemoryOperations {
             try reader.warningsOfPeers(erasing: [command.id] + reader.otherIDs(of: command.id))
         }.value
         if hasMore { await announce(moreErasures: true, caller) }
-        let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
+        let committed = try await submit(.erase(command), caller, at: now(), mayMissQuorum: true)
         if !hasMore { await announce(moreErasures: false, caller) }
         if service.fleet()?.epoch != epoch, case .counted = committed.outcome {
             try await eraseAfterMove(command.id, caller)
@@ -95,7 +96,7 @@ extension MemoryOperations {
         _ selection: RecordSelection, key: String? = nil, includingLabels: Bool, waitMilliseconds: Int,
         hasMore: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
-        try caller.authorize(.admin)
+        try caller.authorizeErasure(in: selection)
         if selection.isPrefix {
             try fleetView.requireOnlyShard(within: ShardReach(selection), for: .write, caller)
         } else {
@@ -144,7 +145,7 @@ extension MemoryOperations {
         }
         for steps in aborts.value {
             let committed = try await submit(
-                .writeRecords(WriteRecordsCommand(steps)), caller, needs: .admin, at: synchronizedNow())
+                .writeRecords(WriteRecordsCommand(steps)), caller, at: synchronizedNow())
             switch committed.outcome {
             case .recordsWritten, .recordConflict: continue
             default: throw refusal(committed)
@@ -168,7 +169,7 @@ extension MemoryOperations {
         var command = first
         var sender = caller
         while true {
-            let committed = try await submit(.eraseRecords(command), sender, needs: .admin, at: synchronizedNow())
+            let committed = try await submit(.eraseRecords(command), sender, at: synchronizedNow())
             guard case .unfinished(_, let cursor) = committed.outcome else { return committed }
             // A retry gets the cursor of the first step again, so it spares the records that were written since.
             command.cursor = cursor
@@ -204,11 +205,13 @@ extension MemoryOperations {
     public func erasure(_ index: UInt64, _ caller: Caller) async throws(OperationError) -> Stamped<ErasureProgress> {
         try await authorizeErasure(caller)
         try fleetView.requireOnlyShard(caller)
+        try await SubtreeAdministrator(caller, on: self)?.authorize(following: index)
         return try await progress(of: index, seeksMissedCopies: true, caller)
     }
 
     /// Returns the progress of the most recent erasures, newest first.
     public func erasures(_ caller: Caller) async throws(OperationError) -> Stamped<[ErasureProgress]> {
+        try caller.authorize(.admin)
         try await authorizeErasure(caller)
         try fleetView.requireOnlyShard(caller)
         let found = try await progress(through: .max, limit: Self.erasuresListedMax, caller)
@@ -216,7 +219,11 @@ extension MemoryOperations {
     }
 
     func authorizeErasure(_ caller: Caller) async throws(OperationError) {
-        try await authenticator.authorizeAdmin(caller)
+        if caller.permit?.administersOnlySubtrees == true {
+            try await authenticator.reauthenticateAfterBarrier(caller)
+        } else {
+            try await authenticator.authorizeAdmin(caller)
+        }
         guard caller.asAgent == nil else {
             throw .invalid("erasure ignores the visibility of memories, so it cannot be combined with as_agent")
         }
@@ -229,7 +236,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> String {
         guard target.isRepeatedPrefix, target.id == id else { return target.id }
         let first = try await submit(
-            .erase(EraseCommand(id: id)), caller, needs: .admin, at: now(), mayMissQuorum: true)
+            .erase(EraseCommand(id: id)), caller, at: now(), mayMissQuorum: true)
         return try await waitForErasure(of: id, first, milliseconds: 0, caller).value.erasure.id
     }
 
@@ -238,8 +245,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         let found = try await progress(through: index, limit: 1, caller)
         guard found.value.first?.erasure.index == index else {
-            throw OperationError(
-                .notFound("there is no erasure \(index); `mneme erase --status` lists them"), at: found.stamp)
+            throw .noErasure(index, at: found.stamp)
         }
         return found.with(
             try await addingPendingShards(to: found.value, seeksMissedCopies: seeksMissedCopies, caller)[0])

@@ -39,6 +39,8 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<ErasableIDs> {
         try await authorizeErasure(caller)
         try check(Validation.namespace(namespace))
+        let labels = namespace.unicodeScalars.split(separator: "/").map(String.init)
+        try caller.authorizeErasure(in: RecordSelection(RecordSpace(labels), isPrefix: true))
         try fleetView.requireOnlyShard(caller)
         let named = try await read("erasable", caller) { reader throws(StoreError) in
             try reader.ids(namedIn: namespace, limit: Self.erasableMax + 1)

@@ -43,8 +43,8 @@ struct IdenticalCopies {
             if let shard { try await operations.ask(shard, call, as: .fleet) } else {
                 try await call.run(on: operations, as: caller.detached)
             }
-        return found.filter { !namespaces.contains($0.value.namespace) && hashes.contains($0.value.hashes[0]) }.keys
-            .sorted()
+        return found.filter { !namespaces.contains($0.value.namespace) && hashes.contains($0.value.hashes[0]) }
+            .filter { caller.permit?.may(.admin, in: $0.value.namespace) != false }.keys.sorted()
     }
 
     /// Erases the identical copies of a memory on every shard, and returns their ids. Call it while the memory has its

@@ -5,6 +5,8 @@ public struct SimilarPlaces: Sendable {
 
     public var namespaces: [String] = []
     public var spaces: [RecordSpace] = []
+    /// The spaces that an adapter has stored for exactly the user of `users/ID`. This list is never cut.
+    public var userSpaces: [RecordSpace] = []
     /// How much an erasure of each of `spaces` would remove.
     public var sizes: [(spaces: Int, records: Int)] = []
     /// The scopes of Pydantic AI's conversations, in roots that also hold those of other people.
@@ -16,7 +18,11 @@ public struct SimilarPlaces: Sendable {
     /// Finds the places that the reader may read.
     private init(resembling root: String, _ reader: StoreReader) throws(StoreError) {
         let namespaces = try reader.namespaces(resembling: root)
-        let spaces = try reader.spaces(resembling: root)
+        let threads = try reader.threads(resembling: root)
+        let named = try reader.spaces(resembling: root)
+        let spaces =
+            named + threads.map(\.space).filter { thread in !named.contains { thread.labels.starts(with: $0.labels) } }
+        userSpaces = try reader.adapterSpaces(ofUserAt: root) + threads.filter(\.isOnlyHers).map(\.space)
         self.namespaces = Array(namespaces.prefix(Self.countMax))
         self.spaces = Array(spaces.prefix(Self.countMax))
         sizes = try self.spaces.map(reader.size)

@@ -3,11 +3,15 @@
 /// The exported contents of the store, from one snapshot.
 public struct Export: Sendable {
     /// The newest export format. Version 1 is that of v0.6.3, which has only memories and links, 3 adds records,
-    /// 4 their vectors, and 5 corrections and archivings that wait for approval.
-    public static let formatVersionMax = 5
+    /// 4 their vectors, 5 corrections and archivings that wait for approval, and 6 subtree rules.
+    public static let formatVersionMax = 6
 
     /// The lowest version that has this content. Earlier releases thus import what they can, and refuse the rest.
-    public var formatVersion: Int { hasWaitingVariants ? 5 : records == nil ? 2 : hasVectors ? 4 : 3 }
+    public var formatVersion: Int {
+        if !rules.isEmpty { return 6 }
+        if hasWaitingVariants { return 5 }
+        return records == nil ? 2 : hasVectors ? 4 : 3
+    }
     public var at: String
     public var count: Int
     public var memories: Rows<Memory>
@@ -15,6 +19,8 @@ public struct Export: Sendable {
     public var lists: [String: Rows<ExportedRow>] = [:]
     /// Nil if there are none.
     public var records: Rows<StoredRecord>?
+    /// The rules of the subtrees whose roots are exported.
+    public var rules: [SubtreeRule] = []
     var hasVectors = false
     var hasWaitingVariants = false
 }
@@ -39,6 +45,7 @@ public struct ImportBatch: Sendable {
     public var idsWithoutConfidence = Set<String>()
     /// The archived rows of which the file has no live one.
     public var forgottenIDs = Set<String>()
+    public var rules: [ImportedRule] = []
     /// The memories that were left out because another shard has them, and the notes on rows of a fleet.
     var skipped = 0
     var notes: [String] = []
@@ -195,6 +202,7 @@ extension MemoryOperations {
             let records = withRecords ? try reader.exportedRecords(at: now.nanoseconds) : nil
             if records != nil { export.hasVectors = try reader.hasOwnVectors() }
             export.hasWaitingVariants = try reader.hasWaitingVariants()
+            export.rules = try reader.subtreeRules().all.filter { reader.canRead($0.prefix) }
             var isLoaded = memories.rest == nil && records == nil
             var bytesLeft = PageLimits.loadedBytesMax
             for (name, cursor) in cursors where isLoaded {
@@ -224,7 +232,7 @@ extension MemoryOperations {
         namespaces += rest.subscriptions.compactMap(\.namespaceFilter) + records.map(\.space.namespace)
         try fleetView.requireWriter(of: namespaces, taking: FleetView.manyStepsSeconds, caller)
         guard namespaces.isEmpty else { return }
-        if !batch.signers.isEmpty { return try fleetView.requireRoot(caller) }
+        if !batch.signers.isEmpty || !batch.rules.isEmpty { return try fleetView.requireRoot(caller) }
         // Rows without a namespace belong to memories that an earlier request imported.
         var ids = (rows.links + rest.archivedLinks + rest.linkHistory).map(\.key.sourceID)
         ids += rows.aliases.map(\.entityID) + batch.signedLinks.map(\.link.key.sourceID)

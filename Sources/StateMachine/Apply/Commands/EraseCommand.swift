@@ -18,6 +18,18 @@ public struct EraseCommand: CommandDefinition {
 }
 
 extension Database {
+    /// Returns the namespace of a request, or the last one of a memory in any state.
+    package func namespace(ofErasable id: String) throws(StoreError) -> String? {
+        let sources = [
+            "pending WHERE id = ?1", "memories WHERE \(ApplyStatements.exactID)", "archive WHERE id = ?1",
+            "changes WHERE id = ?1 AND namespace IS NOT NULL ORDER BY number DESC LIMIT 1",
+        ]
+        for source in sources {
+            if let found = try row("SELECT namespace FROM \(source)", [.text(id)], { $0.text(0) }) { return found }
+        }
+        return nil
+    }
+
     /// Whether a memory or an approval request was erased, and has not been written since.
     package func isErased(_ id: String) throws(StoreError) -> Bool {
         // The marker outlasts the list of erasures, but requests and early erasures have none.
@@ -60,6 +72,12 @@ extension ApplyContext {
     fileprivate func erase(_ id: String) throws(StoreError) -> Outcome {
         // A store that is being migrated cannot make the clean copies that scrubbing relies on.
         guard !isMigrating else { return .refused(.migrating, detail: "") }
+        if let permit = entry.auth.permit, permit.administersOnlySubtrees {
+            guard let namespace = try database.namespace(ofErasable: id), permit.may(.read, in: namespace) else {
+                return .notFound
+            }
+            if let reason = permit.denialReason(for: .admin, in: namespace) { return .denied(reason: reason) }
+        }
         if let fleet, try memory(id: id) == nil, try archivedIDs(of: id).isEmpty, try database.lastWrite(of: id) == nil,
             try database.hasOutcome(quoting: id, fleet)
         {

@@ -19,6 +19,13 @@ public struct EraseRecordsCommand: CommandDefinition {
     public var allowsFormerOwner = false
     public init(_ selection: RecordSelection) { self.selection = selection }
 
+    /// `erasureID`, followed by a hash of the selection unless that has only some keys, which a hash could reveal.
+    public var listedID: String {
+        guard selection == RecordSelection(selection.space, isPrefix: selection.isPrefix) else { return Self.erasureID }
+        let form: [UInt8] = [selection.isPrefix ? 1 : 0, includesLabels ? 1 : 0]
+        return Self.erasureID + " " + hexadecimal(SHA256Digest.of(form + selection.space.path).prefix(12))
+    }
+
     var requiredLevel: UInt16 {
         if allowsFormerOwner { return FeatureLevel.mergeFixes }
         return includesLabels ? FeatureLevel.historyFixes : Self.featureLevel
@@ -69,7 +76,7 @@ public struct EraseRecordsCommand: CommandDefinition {
         var erased = Change(number: 0, kind: .erased, id: Self.erasureID)
         erased.place = Change.Place(namespace: (blankSpace ?? selection.space).namespace)
         try context.append(erased)
-        return try context.addErasure(of: Self.erasureID)
+        return try context.addErasure(of: context.meta.has(.erasedSpacesAreListed) ? listedID : Self.erasureID)
     }
 
     /// Continues the sweeps whose bounds may contain an erased name. One with bounds on keys may have passed the space.

@@ -66,5 +66,7 @@ extension StoreReader {
 
 extension Erasure {
     /// Whether the id of an erasure is that of a memory or request, of which another shard may have had a copy.
-    public static func namesOneRow(_ id: String) -> Bool { id != moveID && id != EraseRecordsCommand.erasureID }
+    public static func namesOneRow(_ id: String) -> Bool {
+        id != moveID && !id.hasPrefix(EraseRecordsCommand.erasureID)
+    }
 }

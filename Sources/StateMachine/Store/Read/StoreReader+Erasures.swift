@@ -8,6 +8,11 @@ extension StoreReader {
         ) { Erasure(index: UInt64($0.int64(0)), id: $0.text(1), at: $0.text(2)) }
     }
 
+    /// Returns the namespace in which an id is or was erasable, if this reader may read it.
+    public func namespace(ofErasable id: String) throws(StoreError) -> String? {
+        try database.namespace(ofErasable: id).flatMap { canRead($0) ? $0 : nil }
+    }
+
     /// Returns the log index of the latest scrub after a move between shards.
     public func lastMoveErasure() throws(StoreError) -> UInt64? {
         let sql = "SELECT entry_index FROM erasures WHERE id = ?1 ORDER BY entry_index DESC LIMIT 1"
@@ -25,7 +30,10 @@ extension StoreReader {
 
     /// Whether the list of erasures has one of records, or is full and may have lost one.
     public func mayHaveErasedRecords() throws(StoreError) -> Bool {
-        let sql = "SELECT 1 FROM erasures WHERE id = ?1 UNION ALL SELECT 1 WHERE (SELECT count(*) FROM erasures) >= ?2"
+        let sql = """
+            SELECT 1 FROM erasures WHERE id >= ?1 AND id < ?1 || '!'
+            UNION ALL SELECT 1 WHERE (SELECT count(*) FROM erasures) >= ?2
+            """
         return try database.row(sql, [.text(EraseRecordsCommand.erasureID), .integer(EraseCommand.erasuresMax)]) { _ in
             true
         } ?? false
@@ -92,12 +100,16 @@ extension StoreReader {
 
     /// Returns the erased ids and the ids of approval requests that begin with `prefix`, in order.
     public func erasedOrRequestIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
-        try database.rows(
+        let ids = try database.rows(
             """
             SELECT id FROM erasures WHERE id >= ?1 UNION SELECT id FROM pending WHERE id >= ?1
             ORDER BY id LIMIT \(Self.ambiguousIDsMax)
             """, [.text(prefix)]
         ) { $0.text(0) }.filter { $0.utf8.starts(with: prefix.utf8) }
+        guard namespaces != nil else { return ids }
+        var visible: [String] = []
+        for id in ids where try namespace(ofErasable: id) != nil { visible.append(id) }
+        return visible
     }
 
     /// Returns a node's latest report, or an empty one if it has made none.

@@ -83,4 +83,19 @@ extension StoreReader {
         }
         return try memories(found.dropFirst(range.lowerBound).prefix(range.count).map(\.row))
     }
+
+    /// Returns the pinned memories of one namespace that are not superseded, newest first.
+    public func pinned(in namespace: String, filter: ValueFilter?, now: String) throws(StoreError) -> [Memory] {
+        var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
+        var query = ListQuery(namespace: namespace, limit: Self.pinnedMax)
+        query.minPriority = .init(RememberCommand.pinnedPriority)
+        query.filter = filter
+        var found: [Memory] = []
+        for memory in try memories(rowNumbers(query, now: now)) where !memory.isPlaceholder {
+            if try chains.chain(after: memory).isEmpty { found.append(memory) }
+        }
+        return found
+    }
+
+    private static let pinnedMax = 200
 }

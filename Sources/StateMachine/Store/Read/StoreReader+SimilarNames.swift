@@ -94,6 +94,63 @@ extension StoreReader {
         return found
     }
 
+    /// Returns the spaces in which the adapters' default roots have exactly the user of `users/ID`.
+    public func adapterSpaces(ofUserAt root: String) throws(StoreError) -> [RecordSpace] {
+        guard let user = Self.userID(of: root) else { return [] }
+        let label = user.hasPrefix("~") ? "~" + user : user
+        let spaces = [
+            RecordSpace(["anthropic", "memory", label]), RecordSpace(["langgraph", "store", "users", user]),
+        ]
+        var found: [RecordSpace] = []
+        for space in spaces where canRead(space.namespace) {
+            if try size(ofSpacesBelow: space).records > 0 { found.append(space) }
+        }
+        return found
+    }
+
+    /// Returns LangGraph's threads with a checkpoint whose `user_id` spells the root or its last part.
+    ///
+    /// Only below the default root is a space known to be a thread. Elsewhere any writer could make its parent look like one.
+    /// - Returns: also whether every `user_id` of the thread is exactly the user of `users/ID`.
+    public func threads(resembling root: String) throws(StoreError) -> [(space: RecordSpace, isOnlyHers: Bool)] {
+        let start = Array(#"{"user_id":"#.utf8)
+        let own = NamespaceSet(subtree: root)
+        var users: [RecordSpace: Set<[UInt8]>] = [:]
+        try database.scan(
+            """
+            SELECT s.path, substr(v.value, ?2 + 1, 4096) FROM record_spaces s
+            CROSS JOIN records r ON r.space = s.id AND r.key >= CAST('c/' AS BLOB) AND r.key < CAST('c0' AS BLOB)
+            CROSS JOIN record_values v ON v.version = r.version WHERE substr(v.value, 1, ?2) = ?1
+            """, [.blob(start), .count(start.count)]
+        ) { row in
+            let space = RecordSpace(path: row.blob(0))
+            guard canRead(space.namespace), own?.contains(space.namespace) == false else { return true }
+            let isThread = space.labels.count == 4 && space.labels.starts(with: Self.threadRoot)
+            users[isThread ? RecordSpace(space.labels.dropLast()) : space, default: []]
+                .insert(Self.quotedStart(of: row.blob(1)))
+            return true
+        }
+        let spellings = [Self.folded(root), Self.person(of: root)]
+        let user = Self.userID(of: root)
+        return users.sorted { $0.key.path.lexicographicallyPrecedes($1.key.path) }.compactMap { space, quoted in
+            let ids = quoted.compactMap(Self.text(ofJSON:))
+            let isHers = ids.map { $0.hasSameBytes(as: user ?? "") }
+            guard
+                isHers.contains(true)
+                    || ids.contains(where: { spellings.contains(Self.folded(Self.comparable($0, with: spellings[0]))) })
+            else { return nil }
+            let isThread = space.labels.count == 3 && space.labels.starts(with: Self.threadRoot)
+            return (space, isThread && user != nil && quoted.count == 1 && isHers == [true])
+        }
+    }
+
+    private static let threadRoot = ["langgraph", "checkpoints"]
+
+    private static func userID(of root: String) -> String? {
+        let parts = root.unicodeScalars.split(separator: "/").map(String.init)
+        return parts.count == 2 && parts[0] == "users" ? parts[1].removingPercentEncoding : nil
+    }
+
     /// Returns a key up to its second quotation mark that is not escaped.
     private static func quotedStart(of key: [UInt8]) -> [UInt8] {
         var end = 1

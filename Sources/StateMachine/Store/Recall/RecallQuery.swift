@@ -28,7 +28,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
         case wantsLaterFacts, isPrompt, isMemoryText, isModelEnglish, isModelCentred, shared, omitsSuperseded
-        case mayBeReordered
+        case mayBeReordered, wantsExchanges
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -76,6 +76,8 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var late = LateVectors()
     /// Whether to return the best passage of each hit that is a long memory.
     public var wantsPassages = false
+    /// Whether to fill in `RecallHit.exchange`.
+    public var wantsExchanges: Bool?
     /// Whether a reranker may put another hit first.
     public var mayBeReordered: Bool?
     /// With nil, the default ranking puts a fact that replaces the best hit before it. True also adds later facts that are
@@ -179,6 +181,9 @@ public struct RecallHit: Hashable, Sendable, Codable {
     public var memory: Memory
     /// These become hits when the order is final. Those that lead come first.
     var laterFacts: [LaterFact]?
+    /// The chat messages that this one answers, or that answer it. Set only for `wantsExchanges`.
+    var question: Memory?
+    var replies: [Memory]?
     /// The id of a later fact that may have replaced this one.
     public var followedBy: String?
     /// True for a later fact that has its place only by going before a hit.

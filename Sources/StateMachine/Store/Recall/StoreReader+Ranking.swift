@@ -92,6 +92,7 @@ extension StoreReader {
         hits = StoreReader.boosted(hits, for: query)
         var successors = query.ranking == .compat ? [:] : try markSuperseded(&hits, query, now: now)
         try addLaterFacts(to: &hits, &successors, query, view, judge: judge, now: now)
+        if query.wantsExchanges == true { try addExchanges(to: &hits, query, view, now: now) }
         if query.wantsPassages {
             let superseded = successors.keys.sorted()
             hits += superseded.compactMap { successors[$0] }

@@ -3,6 +3,7 @@
 `open` uses a directory on this machine, and `connect` a cluster. Both return a `Client`.
 """
 
+from ._approvals import Request
 from ._client import AsyncClient, Client, Target, client_for, connect, connect_async, open, open_async, temporary
 from ._erasure import NamespaceErasure
 from ._errors import (
@@ -40,6 +41,7 @@ from ._records import (
     Step,
     StepResult,
 )
+from ._users import user_namespace
 from ._values import Erasure, Page
 from ._watch import AsyncWatch, Change, Watch
 
@@ -50,6 +52,7 @@ __all__ = [
     "Corrected", "Delete", "DeletePrefix", "Erasure", "Error", "Find", "Get", "History", "InvalidRequest", "Lease",
     "LeaseLost", "LeaseStatus", "LeaseTaken", "Memory", "NamespaceErasure", "NotFound", "OutcomeUnknown", "Page",
     "PermissionDenied", "Pop", "PositionGone", "Put", "RateLimited", "Record", "Records", "Refused", "Remembered",
-    "RememberedList", "Space", "StartFailed", "Step", "StepResult", "Stored", "Target", "Unavailable", "Version",
-    "Watch", "client_for", "connect", "connect_async", "open", "open_async", "stop", "temporary",
+    "RememberedList", "Request", "Space", "StartFailed", "Step", "StepResult", "Stored", "Target", "Unavailable",
+    "Version", "Watch", "client_for", "connect", "connect_async", "open", "open_async", "stop", "temporary",
+    "user_namespace",
 ]  # fmt: skip

@@ -7,6 +7,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import replace
 from typing import Any, Concatenate, Literal, ParamSpec, TypeVar
 
+from ._approvals import Approvals
 from ._arguments import OMITTED, check, checked
 from ._credentials import Credentials
 from ._endpoints import FilePath, parse_endpoints
@@ -16,6 +17,7 @@ from ._local import LocalNode, TemporaryNode
 from ._memories import Memories
 from ._records import AsyncRecords, Records
 from ._session import Cluster, Session
+from ._users import Users
 from ._values import given
 from ._watch import AsyncWatch, Watch
 
@@ -27,7 +29,7 @@ _TIMEOUT_SECONDS = 30.0
 _ADDRESS = re.compile(r"unix:/|\w+://|[^/,]+,[^/]*$|(localhost|\d+(\.\d+){3}|[^/,]+:\d+)(,|/?$)")
 
 
-class AsyncClient(Memories):
+class AsyncClient(Memories, Users, Approvals):
     """A client for asyncio. It may be shared between tasks, event loops and threads, and used after a fork."""
 
     def __init__(self, session: Session) -> None:
@@ -173,6 +175,12 @@ class Client(Blocking[AsyncClient]):
     count = blocking(AsyncClient.count)
     erase = blocking(AsyncClient.erase)
     erase_namespace = blocking(AsyncClient.erase_namespace)
+    context = blocking(AsyncClient.context)
+    erase_user = blocking(AsyncClient.erase_user)
+    export_user = blocking(AsyncClient.export_user)
+    pending = blocking(AsyncClient.pending)
+    approve = blocking(AsyncClient.approve)
+    reject = blocking(AsyncClient.reject)
     delete = blocking(AsyncClient.delete)
     history = blocking(AsyncClient.history)
     revert = blocking(AsyncClient.revert)

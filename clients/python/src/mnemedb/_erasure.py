@@ -8,11 +8,11 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ._errors import Error, NotFound, OutcomeUnknown, reporting
+from ._errors import Error, NotFound, OutcomeUnknown, PermissionDenied, reporting
 from ._session import Call, Session
 from ._values import Result, given, segment
 
-_SHARD = "x-mneme-shard"
+SHARD = "x-mneme-shard"
 _POLL_SECONDS = 0.05
 
 
@@ -41,20 +41,23 @@ class NamespaceErasure(Result):
 class _Eraser:
     """The state of one call. Outside a fleet, the only shard is None."""
 
-    def __init__(self, session: Session, namespace: str) -> None:
+    def __init__(self, session: Session, namespace: str, is_user: bool) -> None:
         # A stale list of ids would lack the newest memories.
         self._session = replace(session, consistency=None)
         self._namespace = namespace
+        self._is_user = is_user
+        self._erased_spaces: set[tuple[str, ...]] = set()
+        self._denied_spaces: set[tuple[str, ...]] = set()
         self._lists: list[Mapping[str, Any]] = []
         self._reports: list[tuple[str | None, dict[str, Any]]] = []
         self.ids: list[str] = []
 
     async def _get(self, shard: str | None, path: str, **query: Any) -> Any:
-        return (await self._session.send(Call("GET", path, query=query, headers=given(**{_SHARD: shard})))).body
+        return (await self._session.send(Call("GET", path, query=query, headers=given(**{SHARD: shard})))).body
 
     async def _start(self, shard: str | None, path: str, **body: Any) -> None:
-        reply = await self._session.write("POST", path, {**body, "wait_ms": 0}, None, **given(**{_SHARD: shard}))
-        self._reports.append((reply.headers[_SHARD] if _SHARD in reply.headers else shard, reply.body))
+        reply = await self._session.write("POST", path, {**body, "wait_ms": 0}, None, **given(**{SHARD: shard}))
+        self._reports.append((reply.headers[SHARD] if SHARD in reply.headers else shard, reply.body))
 
     async def erase(self) -> None:
         """Also visits the shards that no longer own any of the subtree, because their audit logs name its memories."""
@@ -68,7 +71,9 @@ class _Eraser:
         """Each erasure but the last announces another, so that the shard's nodes rewrite their files once."""
         listed = await self._get(shard, "/api/v2/erasable", namespace=self._namespace)
         self._lists.append(listed)
-        prefixes = await self._record_prefixes(shard, listed.get("label_shards", []))
+        stated = listed["user_spaces"] if self._is_user else []
+        # The namespace as it was given comes last, because a key may lack the right to the others.
+        prefixes = stated + (await self._record_prefixes(shard, listed.get("label_shards", [])))[::-1]
         for number, id in enumerate(listed["ids"], 1):
             has_more = number < len(listed["ids"]) or bool(prefixes)
             # An earlier text in the archive has its own id, but is erased with its memory.
@@ -76,7 +81,14 @@ class _Eraser:
                 await self._start(None, f"/api/v2/memories/{segment(id)}/erase", more=has_more)
             self.ids.append(id)
         for number, prefix in enumerate(prefixes, 1):
-            await self._start(shard, "/api/v2/erase", prefix=prefix, labels=True, more=number < len(prefixes))
+            try:
+                await self._start(shard, "/api/v2/erase", prefix=prefix, labels=True, more=number < len(prefixes))
+                self._erased_spaces.add(tuple(prefix))
+            except PermissionDenied as error:
+                if error.status != 403 or "/".join(prefix) == self._namespace and len(prefix) > 1:
+                    raise
+                if prefix in stated:
+                    self._denied_spaces.add(tuple(prefix))
 
     async def _record_prefixes(self, shard: str | None, label_shards: list[str]) -> list[list[str]]:
         """Returns the spellings of the namespace as a space of records, of which a shard owns or has owned a part."""
@@ -111,6 +123,7 @@ class _Eraser:
         def union(key: str) -> set[str]:
             return {text for listed in self._lists for text in listed[key]}
 
+        similar = {tuple(space) for each in self._lists for space in each["similar_spaces"]} | self._denied_spaces
         result = NamespaceErasure(
             ids=sorted(set(self.ids)),
             records=sum(report.get("records", 0) for _, report in self._reports),
@@ -118,7 +131,7 @@ class _Eraser:
             moved=sorted(union("moved")),
             derived=sorted(union("derived") - union("ids")),
             similar_namespaces=sorted(union("similar_namespaces")),
-            similar_spaces=sorted({tuple(space) for each in self._lists for space in each["similar_spaces"]}),
+            similar_spaces=sorted(similar - self._erased_spaces),
             warning=None,
         )
         warnings = list(dict.fromkeys(self._warnings(result)))
@@ -136,7 +149,9 @@ class _Eraser:
             yield f"not erased: {id}, which was derived from an erased memory"
         for name in result.similar_namespaces:
             yield f"not erased: a namespace {similar} erase_namespace({name!r})"
-        for space in result.similar_spaces:
+        for space in sorted(self._denied_spaces):
+            yield f"not erased: the user's records in {list(space)!r}, where this key lacks admin"
+        for space in (space for space in result.similar_spaces if space not in self._denied_spaces):
             yield f"not erased: records {similar} records.erase(prefix={list(space)!r}, labels=True)"
         if not (result.ids or result.records or result.moved):
             yield f"nothing to erase: {self._namespace} had no memory and no live record; check its spelling"
@@ -145,8 +160,8 @@ class _Eraser:
                 yield f"not erased: {path} on node {node['id']}, which `mneme recover` set aside; delete it yourself"
 
 
-async def erase_subtree(session: Session, namespace: str, wait_secs: float) -> NamespaceErasure:
-    eraser = _Eraser(session, namespace)
+async def erase_subtree(session: Session, namespace: str, wait_secs: float, is_user: bool = False) -> NamespaceErasure:
+    eraser = _Eraser(session, namespace, is_user)
     with reporting(eraser.ids, "erased memories and requests"):
         try:
             await eraser.erase()

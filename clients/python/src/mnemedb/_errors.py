@@ -65,7 +65,7 @@ class ApprovalPending(Refused):
 
     @property
     def pending_id(self) -> str:
-        """The id to give to `mneme pending approve`."""
+        """The id to give to `approve` or `mneme pending approve`."""
         return str(self.details["pending_id"])
 
 

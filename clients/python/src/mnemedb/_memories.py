@@ -7,14 +7,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from dataclasses import fields as fields_of
-from datetime import date, datetime
+from datetime import date, datetime, tzinfo
 from typing import Any, Literal
 
 from ._arguments import OMITTED, checked
 from ._erasure import NamespaceErasure, erase_subtree
 from ._errors import Error, InvalidRequest, NotFound, OutcomeUnknown, reporting
-from ._messages import read_message
+from ._messages import read_message, time_of
 from ._session import Reply, Session, several_writes
+from ._users import utc_offset_minutes
 from ._values import (
     Erasure,
     Page,
@@ -38,6 +39,8 @@ Filter = Mapping[str, Any] | str
 
 _RECALL_LIMIT_MAX = 50
 _LIST_LIMIT_MAX = 1000
+_BATCH_ITEMS_MAX = 100
+_BATCH_BYTES_MAX = 500_000
 _AUTHOR_IS_RESERVED = (
     "metadata['agent_id'] is reserved for the author of a memory; "
     "pass agent_id= to open(), connect() or with_options() when you create it, or use another name"
@@ -228,6 +231,26 @@ def _warn_if_dropped(author: str | None, written: Mapping[str, Any]) -> None:
         logging.getLogger("mnemedb").warning("%r was ignored: %s", author, _AUTHOR_IS_RESERVED)
 
 
+def _remembered(fields: Mapping[str, Any]) -> Remembered:
+    similar = _Related()
+    similar.extend(map(_memory, fields["related"]))
+    return Remembered(fields["id"], fields["namespace"], fields["created"], similar, fields.get("warning"))
+
+
+def _first_batch(bodies: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Returns the items of the next request, which are at least one."""
+    size = 0
+    for count, body in enumerate(bodies):
+        size += len(encode(body))
+        if count and size > _BATCH_BYTES_MAX:
+            return bodies[:count]
+    return bodies
+
+
+def _without_author(metadata: Mapping[str, Any] | None) -> dict[str, Any] | None:
+    return {name: value for name, value in (metadata or {}).items() if name != "agent_id"} or None
+
+
 class Memories:
     """The methods of `AsyncClient` that concern memories."""
 
@@ -255,6 +278,7 @@ class Memories:
         ttl_secs: int | None = None,
         related: bool = True,
         created_at: Time | None = None,
+        pin: bool = False,
         idempotency_key: str | None = None,
     ) -> Remembered:
         """Stores a text, and replaces no other. The same text, metadata and tags again give the same memory.
@@ -262,27 +286,17 @@ class Memories:
         The latest call sets the lifetime: `ttl_secs` from now, or else no expiry. `remember_many` takes a list.
         `related=False` skips the search for similar memories, so that the call does not wait for the model.
         `created_at` dates a fact of the past. Only the same date gives the same memory.
+        With `pin`, every `context` of the namespace has the text.
         """
-        options = given(ttl_secs=whole(ttl_secs), related=None if related else False, created_at=time_text(created_at))
-        return await self._remember(content, namespace, metadata, text_list(tags), options, idempotency_key)
-
-    async def _remember(
-        self,
-        content: str,
-        namespace: str | None,
-        metadata: Mapping[str, Any] | None,
-        tags: builtins.list[str] | None,
-        options: Mapping[str, Any],
-        key: str | None,
-    ) -> Remembered:
         author = await self._other_author(metadata)
-        own = {name: value for name, value in (metadata or {}).items() if name != "agent_id"}
-        body = _fields(content=content, namespace=namespace, metadata=own or None, tags=tags or None, **options)
-        fields = (await self._session.write("POST", "/api/v2/remember", body, key)).body
+        body = _fields(
+            content=content, namespace=namespace, metadata=_without_author(metadata), tags=text_list(tags) or None,
+            ttl_secs=whole(ttl_secs), related=None if related else False, created_at=time_text(created_at),
+            pin=pin or None,
+        )  # fmt: skip
+        fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
         _warn_if_dropped(author, fields)
-        similar = _Related()
-        similar.extend(map(_memory, fields["related"]))
-        return Remembered(fields["id"], fields["namespace"], fields["created"], similar, fields.get("warning"))
+        return _remembered(fields)
 
     @checked
     async def remember_many(
@@ -298,20 +312,35 @@ class Memories:
     ) -> RememberedList:
         """Remembers texts or chat messages in order, each as one memory. A message's role and name become metadata.
 
+        A message's `created_at` or `timestamp` becomes the date of its memory, unless `ttl_secs` is given.
         System messages, tool calls and reasoning are left out, and `skipped` lists the items that have nothing else.
         After an error the earlier items stay stored, and its `completed` has their results. Repeating the call doubles
         none, and stores no text again that has been corrected.
         """
-        messages = [read_message(item, number) for number, item in enumerate(items)]
-        tags = text_list(tags)
-        options = given(ttl_secs=whole(ttl_secs), related=None if related else False, unless_corrected=True)
+        shared = given(
+            namespace=namespace, tags=text_list(tags) or None, ttl_secs=whole(ttl_secs),
+            related=None if related else False, unless_corrected=True,
+        )  # fmt: skip
         results = RememberedList()
-        results.skipped = [number for number, message in enumerate(messages) if not message]
-        total = len(messages) - len(results.skipped)
-        with reporting(results, f"of {total} texts"), several_writes(idempotency_key) as keys:
-            for text, speaker in filter(None, messages):
-                details = {**speaker, **(metadata or {})}
-                results.append(await self._remember(text, namespace, details, tags, options, next(keys)))
+        results.skipped = []
+        bodies = []
+        for number, item in enumerate(items):
+            if message := read_message(item, number):
+                text, speaker = message
+                details = _without_author({**speaker, **(metadata or {})})
+                said_at = time_of(item, number) if ttl_secs is None else None
+                bodies.append(_fields(content=text, metadata=details, created_at=said_at, **shared))
+            else:
+                results.skipped.append(number)
+        _warn_if_dropped(await self._other_author(metadata), {})
+        with reporting(results, f"of {len(bodies)} texts"), several_writes(idempotency_key) as keys:
+            key = next(keys)
+            while batch := _first_batch(bodies[len(results) : len(results) + _BATCH_ITEMS_MAX]):
+                request = {"items": batch, "offset": len(results)}
+                for fields in (await self._session.write("POST", "/api/v2/remember/many", request, key)).body["results"]:
+                    results.append(_remembered(fields))
+                    if "warning" in fields:
+                        logging.getLogger("mnemedb").warning("%s", fields["warning"])
         return results
 
     @checked
@@ -363,6 +392,7 @@ class Memories:
         later_facts: bool | None = None,
         snippet: bool = False,
         superseded: bool = False,
+        timezone: tzinfo | None = None,
         partial: bool | None = None,
     ) -> Page[Memory]:
         """Returns the current memories that best match a query, best first. `filter` tests their metadata.
@@ -372,18 +402,18 @@ class Memories:
         A later fact that probably replaces the best match goes first. `later_facts=True` also adds later facts that
         resemble any match, and False keeps the order of the scores.
         `snippet` adds each memory's best passage, which also replaces a text that does not fit `budget_tokens`.
+        `timezone` is the user's, for words such as *yesterday*. By default it is this machine's.
 
         In a fleet, shards that do not answer are left out and named in `missing_shards`: any with `partial=True`, none
         with False, and by default those that hold only the ancestors of `namespace`.
         """
         if limit > _RECALL_LIMIT_MAX:
             raise ValueError(f"recall returns at most {_RECALL_LIMIT_MAX} memories; lower limit, or use list()")
-        offset = datetime.now().astimezone().utcoffset()
         body = _fields(
             **_selection(namespace=namespace, filter=filter, tags=tags if tags is OMITTED else text_list(tags)),
             context=query, subtree=subtree or None, superseded=superseded,
             since=time_text(since), until=time_text(until, is_end=True), limit=limit, budget_tokens=budget_tokens,
-            utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
+            utc_offset_minutes=utc_offset_minutes(timezone), min_score=min_score,
             later_facts=later_facts, snippet=snippet or None, partial=partial, touch=touch, versions=True,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)

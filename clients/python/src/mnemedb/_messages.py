@@ -3,11 +3,12 @@
 import logging
 import re
 from collections.abc import Mapping
+from datetime import date, datetime, timezone
 from typing import Any
 
 from ._arguments import WrongType
 from ._errors import InvalidRequest
-from ._values import given, well_formed
+from ._values import given, time_text, well_formed
 
 # The node's rules for a text. A tool's result that breaks them is skipped. The node refuses any other text in its turn.
 _TEXT_BYTES_MAX = 65_536
@@ -25,6 +26,9 @@ _NOT_SPEECH = re.compile(
     r"|compaction|item_reference|step-start|cache-point|(system|retry)-prompt"
 )
 _TOOL_FIELDS = ("thought", "function_call", "function_response", "functionCall", "functionResponse")
+# Both are in the year 5138.
+_SECONDS_MAX = 1e11
+_MILLISECONDS_MAX = 1e14
 _TEXT_KINDS = ("text", "text-content", "user-prompt")
 
 
@@ -94,3 +98,13 @@ def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
         return None
     name = _value(item, "name")
     return (text, given(role=role, name=well_formed(name) if isinstance(name, str) else name)) if text.strip() else None
+
+
+def time_of(item: Any, number: int) -> str | None:
+    """Returns when a message was sent, if it says so. A number counts seconds or milliseconds since 1970."""
+    time = _field(item, "created_at", "createdAt", "timestamp")
+    if isinstance(time, int | float) and not isinstance(time, bool) and 0 <= time < _MILLISECONDS_MAX:
+        time = datetime.fromtimestamp(time / 1000 if time > _SECONDS_MAX else time, timezone.utc)
+    if not isinstance(time, date | str | None):
+        raise WrongType(f"the time of item {number} must be a date, RFC 3339, or seconds since 1970", 400)
+    return time_text(time)

@@ -74,7 +74,9 @@ class Header:
     ) -> dict[str, Any]:
         """Returns the value of the record. `transcripts` has the id and the length of each channel's transcript."""
         bare = {name: member for name, member in checkpoint.items() if name != "channel_values"}
-        return {
+        # A node looks for the user only at the start of the value, to name her threads when she is erased.
+        user = {} if metadata.get("user_id") is None else {"user_id": str(metadata.get("user_id"))}
+        return user | {
             "parent": parent,
             "run_id": str(metadata["run_id"]) if metadata.get("run_id") else None,
             "transcripts": transcripts,

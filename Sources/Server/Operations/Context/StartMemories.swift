@@ -1,9 +1,7 @@
-import Operations
-
 /// Orders the memories for the start of a conversation, so that new facts do not displace standing preferences.
 ///
 /// Recalls change priorities and `updated_at`. Pins and rules are therefore chosen by their text and `created_at`.
-enum StartMemories {
+public enum StartMemories {
     /// The memories that are considered by priority, and by age, of the project and also of `global`.
     private static let candidatesMax = 200
     private static let newestMax = 500
@@ -21,12 +19,13 @@ enum StartMemories {
     ]
 
     /// Returns pinned memories, a share each of global ones, the project's newest and its rules, and then the rest.
-    static func of(_ project: String, _ call: ToolCall) async throws -> [Memory] {
-        func current(in namespace: String, isNewestFirst: Bool) async throws -> [Memory] {
-            try await call.operations.current(
-                inProject: namespace, offset: 0, limit: isNewestFirst ? newestMax : candidatesMax,
-                filter: call.filter(),
-                isNewestFirst: isNewestFirst, call.caller
+    public static func of(
+        _ project: String, filter: ValueFilter?, on operations: MemoryOperations, as caller: Caller
+    ) async throws(OperationError) -> [Memory] {
+        func current(in namespace: String, isNewestFirst: Bool) async throws(OperationError) -> [Memory] {
+            try await operations.current(
+                inProject: namespace, offset: 0, limit: isNewestFirst ? newestMax : candidatesMax, filter: filter,
+                isNewestFirst: isNewestFirst, caller
             ).value
         }
         let all = try await current(in: project, isNewestFirst: false)

@@ -1,0 +1,13 @@
+/// The erasures that a store remembers, without any text. After a restore, they say what must be erased again.
+public enum ErasureList {
+    /// Returns the erasures that callers asked for, oldest first. In a fleet, each shard lists its own.
+    public static func of(
+        _ operations: MemoryOperations, as caller: Caller
+    ) async throws(OperationError) -> Stamped<[Erasure]> {
+        try await operations.authenticator.authorizeAdmin(caller)
+        try operations.fleetView.requireOnlyShard(caller)
+        return try await operations.query("erasures", caller, needs: .admin) { (reader, _) throws(StoreError) in
+            try reader.erasures(limit: .max).reversed().filter { $0.id != Erasure.moveID }
+        }
+    }
+}
