@@ -9,6 +9,7 @@ DATED = "a dated fact gets approvals, warnings and safe retries like any other"
 FIELDS = "A store leaves the fields that it does not name"
 OPERATOR = "A filter with an operator that lacks its `$` is refused"
 KEY_PREFIX = "An empty `key_prefix` removes no records"
+USERS = "Python and TypeScript have `context`, `erase_user`, `export_user`"
 UTF8 = "Key files, certificates, settings and request bodies must be UTF-8"
 
 # The client tests that fail, as `FILE::TEST`, each with its words.
@@ -33,6 +34,13 @@ EXPECTED: dict[str, str] = {
     "people.test.js::the operator of another store causes a warning": OPERATOR,
     "test_released_programs.py::test_an_empty_key_prefix_clears_a_space": KEY_PREFIX,
     "test_released_programs.py::test_an_empty_key_prefix_warns_unless_it_is_allowed[None-1]": KEY_PREFIX,
+    "connections.test.js::a partly failed call reports what it did": NODES,
+    # These tests fail for any method or option that they do not know.
+    "arguments.test.js::a wrong argument is refused before any request": USERS,
+    "openapi.test.js::RecallOptions agrees with the OpenAPI document": USERS,
+    **{
+        f"test_arguments.py::test_a_bad_argument_reaches_nothing_else[Client-{name}]": USERS
+        for name in ("approve", "erase_user", "export_user", "reject")},
     "test_released_programs.py::test_a_prompt_marks_a_corrected_memory": "recall only current texts",
     "test_released_programs.py::test_empty_settings_are_passed_on": "Python refuses `None` or an empty value",
 }
@@ -56,6 +64,15 @@ DIFFERENCES: dict[str, list[str]] = {
         r"team, .*: mneme mine ~/Downloads/chatgpt\.zip.*: (output|error output)",
     ],
     "`mneme import` makes one fewer with `--skip-removed`": [r".*: mneme import .* --skip-removed.*: requests"],
+    "An export left out the subtree rules": [
+        r".*(policies|users)\.md: mneme subtrees (set|remove) .*: rows",
+        r".*getting-started\.md: mneme import memories\.json.*: (output|requests)",
+        r".*migrating\.md: mneme import export\.json.*: (output|requests)",
+    ],
+    "`mneme pending list` showed the old text of a requested change": [r".*policies\.md: mneme pending list.*: output"],
+    "`mneme erase --list` and `--repeat` repeat erasures after a restore": [
+        r".*history\.md: mneme erase --(list|repeat) .*",
+    ],
     "A member's key imports the links that a store made itself": [
         r"team, .*getting-started\.md: mneme import memories\.json.*: output",
         r"team, .*migrating\.md: mneme import export\.json.*: output",

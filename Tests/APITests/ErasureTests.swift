@@ -40,7 +40,8 @@ struct ErasureTests {
         await node.expect(201, "POST namespaces", "{'namespace':'team','governance':{'write':'any'}}", by: "ada")
         await node.expect(403, "DELETE memories/\(id)", by: "root")
         let erase = "POST /api/v2/memories/\(id.prefix(8))/erase"
-        await node.expect(403, erase, Self.now, by: "ada")
+        await node.grant("bo", "write:** admin:other/**")
+        await node.expect(403, erase, Self.now, by: "bo")
         let started = await node.expect(202, erase, Self.now, by: "root")
         #expect(started["id"] == .string(id) && started["complete"] == false && started["waiting_for"] == [2])
         await node.expect(404, "GET memories/\(id)", by: "root")

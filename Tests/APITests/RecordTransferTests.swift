@@ -171,7 +171,7 @@ import Testing
         await node.with("if-match", "\"7\"").expect(400, "POST /api/v2/write", body, by: "root")
     }
 
-    @Test func `a key exports, imports and audits only its own spaces, and cannot erase`() async throws {
+    @Test func `a key exports, imports, audits and erases only its own spaces`() async throws {
         await node.grant("ada", "admin:team/**")
         await write([put("'team','x'", "own"), put("'team/x'", "foreign"), put("'teams'", "foreign")])
         let own = try await export(by: "ada")
@@ -180,7 +180,9 @@ import Testing
         await node.expect(403, "POST import", try await export().text, by: "ada")
         let audit = await node.expect(200, "GET /api/v2/audit", by: "ada")
         expectSame(audit.column("other", of: "changes"), [#"["team","x","own"]"#])
-        await node.expect(403, "POST /api/v2/erase", "{'space':['team']}", by: "ada")
+        await node.expect(403, "POST /api/v2/erase", "{'space':['teams']}", by: "ada")
+        await node.expect(202, "POST /api/v2/erase", "{'prefix':['team'],'wait_ms':0}", by: "ada")
+        expectSame(try await export().column("key", of: "records"), ["foreign", "foreign"])
     }
 
     @Test func `an erasure takes keys out of the audit log and values out of stored outcomes`() async throws {

@@ -14,9 +14,9 @@ struct ReadTable {
     init(_ connection: Connection) async throws {
         let source = "/api/v2/openapi.json"
         let document = try await connection.require(Request("openapi", "GET", source))
-        // Another entry would change the sequences of the seeds that tests name. The first three return no text of
+        // Another entry would change the sequences of the seeds that tests name. The first four return no text of
         // the store, and the last is the export of version 1 through a narrower reader.
-        let omitted = [source, "/api/v2/erasable", "/api/v2/export/similar", "/api/v2/export"]
+        let omitted = [source, "/api/v2/erasable", "/api/v2/erased", "/api/v2/export/similar", "/api/v2/export"]
         for path in document["paths"]?.objectValue?.members ?? [] where !omitted.contains(path.key) {
             for route in path.value.objectValue?.members ?? []
             where route.key == "get" || route.value["x-mneme-roles"] == ["read"] {

@@ -82,15 +82,14 @@ package struct StoreClient: Sendable {
         Self.joined(exports: try await onEachShard { try await $0.get("/api/v1/export?records=false") })
     }
 
-    /// Joins the exports of a fleet's shards. Every shard has all signers and subtree rules, and shares nothing else.
+    /// Joins the exports of a fleet's shards. Every shard has all signers, and nothing else in common with another.
     private static func joined(exports: [JSONValue]) -> JSONValue {
         guard exports.count > 1, var whole = exports.first else { return exports.first ?? [:] }
         let members = exports.flatMap { $0.objectValue?.members ?? [] }
         for key in Set(members.filter { $0.value.arrayValue != nil }.map(\.key)) {
             var seen = Set<JSONValue>()
-            let isShared = key == "signers" || key == "subtree_rules"
             whole = whole.adding(
-                key, .array(exports.flatMap { $0.rows(key) }.filter { !isShared || seen.insert($0).inserted }))
+                key, .array(exports.flatMap { $0.rows(key) }.filter { key != "signers" || seen.insert($0).inserted }))
         }
         return whole.adding("count", .count(whole.rows("memories").count))
             .adding("format_version", exports.map { $0.integer("format_version") }.max().map(JSONValue.count))

@@ -234,7 +234,7 @@ public struct MemoryAPI: Sendable {
     /// Checks the caller's permissions for the route, then applies the route's option headers to the caller.
     private func authorize(_ authenticated: Caller, for request: APIRequest, _ route: Route) throws -> Caller {
         var caller = authenticated
-        try caller.authorize(route.access)
+        try route.authorize(caller)
         // The options of a call between shards are in its envelope.
         if caller.isForwarded, route.pattern.hasPrefix(ShardCalls.pathPrefix) { return caller }
         if operations.fleetView.isInFleet, let shard = try request.headers.single("X-Mneme-Shard"), !shard.isEmpty {

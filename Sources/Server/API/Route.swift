@@ -32,6 +32,7 @@ struct Route: Sendable {
     let describe: @Sendable () -> RouteDescription
     let fields: RouteFields
     private(set) var acceptsLargeBodies = false
+    private var servesSubtreeAdministrators = false
 
     /// Declares a route. `RouteDescription` explains the parameters from `id` on.
     /// - Parameter optionHeaders: Defaults to `.consistency` for reads, `.idempotency` for writes and approvals, and
@@ -75,6 +76,17 @@ struct Route: Sendable {
         var route = self
         route.acceptsLargeBodies = true
         return route
+    }
+
+    /// Returns the route for which `admin` in any namespace is enough. Its operation must check the namespace.
+    func servingSubtreeAdministrators() -> Route {
+        var route = self
+        route.servesSubtreeAdministrators = true
+        return route
+    }
+
+    func authorize(_ caller: Caller) throws(OperationError) {
+        if !(servesSubtreeAdministrators && caller.administersOnlySubtrees) { try caller.authorize(access) }
     }
 
     var label: String { "\(method) \(pattern)" }

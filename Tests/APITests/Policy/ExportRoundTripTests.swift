@@ -36,7 +36,7 @@ import Testing
         try await new.expect(200, "POST pending/\(request)/approve", by: "sam")
         try await new.expect(200, "POST archive/\(gone)/restore", by: "sam")
         expectSame(try await new.get("links/\(gone)").column("source_id", of: "links"), [first])
-        try await new.expect(400, "POST import", "{'memories':[],'format_version':6}")
+        try await new.expect(400, "POST import", "{'memories':[],'format_version':7}")
     }
 
     @Test func `consolidate refuses a summary that would exceed the tag limit`() async throws {

@@ -232,10 +232,14 @@ import Testing
             #"""
             repo shop; old='The deploy day is Tuesday'; mneme remember -n proto "$old"; mneme remember -n proto Twice
             keep shop 'The deploy day is now Friday'; keep shop Twice
-            ask() { call recall '"query":"deploy day"' | at shop agent; }
-            mneme project move proto next; mneme project move next shop; says "outdated[^)]*) $old" ask
+            newest() {
+                mneme list -n shop --json | jq -r '.memories | map(select(.content != "Twice"))
+                    | max_by(.updated_at as $at | (.metadata.mneme_stated | select(.at == $at).stated_at) // $at).content'
+            }
+            mneme project move proto next; mneme project move next shop
+            says Friday newest
             says Twice list shop; lacks ': Twice' said
-            keep shop "$old"; says Friday ask; lacks "outdated[^)]*) $old" said
+            keep shop "$old"; says Tuesday newest
             """#)
     }
 

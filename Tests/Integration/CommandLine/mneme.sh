@@ -172,7 +172,7 @@ test_mneme_short_ids() {
     held=$(mneme --agent-id ada --json store -n held -T Rule -c old | jq -r .pending_id)
     held=$(mneme --agent-id bo --json pending approve "$held" | jq -r .memory_id)
     has '^update queued for approval: pending_id=' mneme --agent-id ada update "$held" -c new
-    has 'action=update by=ada .* Rule$' mneme pending list
+    has 'action=update by=ada .* Rule: new$' mneme pending list
     second=$(mneme --json pending list | jq -r '.pending[0].id')
     for text in old new; do has "^  \\| $text$" mneme pending show "${second:0:8}"; done
 

@@ -3,7 +3,7 @@
 import dataclasses
 import inspect
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from datetime import date, datetime, time
 from typing import Any
 
@@ -49,6 +49,7 @@ def try_arguments(db: Client, function: Callable[..., Any], use: Callable[[Any],
         "id": own.id, "version": own.version, "title": "note", "content": "note", "query": "note", "items": ["note"],
         "namespace": "mine", "space": "shared" if "key" in parameters else "mine", "key": "k", "value": 1,
         "steps": [Put("mine", "k", 1)], "reads": [Get("mine", "k")], "name": "job", "function": lambda db: db.leases(),
+        "user_id": "me",
     }  # fmt: skip
     samples |= {"spaces": {"prefix": "mine"}, "Check": {"if_absent": True, "or_skip": True}}.get(function.__name__, {})
     good = {name: value for name, value in samples.items() if name in parameters}
@@ -58,7 +59,9 @@ def try_arguments(db: Client, function: Callable[..., Any], use: Callable[[Any],
         leading = [given.pop("function")] if "function" in given else []
         return use(function(*leading, **given))
 
-    call(good)
+    # No request has this id.
+    with suppress(mnemedb.Refused) if function.__name__ in ("approve", "reject") else nullcontext():
+        call(good)
     for name in parameters:
         for bad in BAD + ([other_id[:1], other_id[:5], other_id[:1].ljust(8)] if name == "id" else []):
             if (function.__name__, name, bad) not in EVERYTHING:

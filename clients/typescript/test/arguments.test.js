@@ -19,6 +19,12 @@ const CLIENT = {
   rememberMany: [[["tea"], []], optional(own)],
   store: [["Drink"], ["tea"], optional(own)],
   recall: [["tea"], optional(own)],
+  context: [["tea", "", " "], [own]],
+  eraseUser: [["bob", 0], optional()],
+  exportUser: [["bob", 0], optional()],
+  pending: [optional()],
+  approve: [[ID], optional()],
+  reject: [[ID], optional()],
   get: [[ID], optional()],
   list: [optional(own)],
   count: [optional(own)],
@@ -62,7 +68,9 @@ test("a wrong argument is refused before any request", async (t) => {
   const { address, requests } = await mock(t, [400, {}]);
   const db = mnemedb.connect(address);
   const path = [[newDirectory()], optional()];
-  const functions = { connect: [[address], optional()], open: path, stop: path, temporary: [optional()] };
+  const functions = {
+    connect: [[address], optional()], open: path, stop: path, temporary: [optional()], userNamespace: [["bob", 0]],
+  };
   for (const [target, table] of [[db, CLIENT], [db.records, RECORDS], [mnemedb, functions]]) {
     const names = target === mnemedb ? Object.keys(target).filter((name) => /^[a-z]/.test(name)) : methods(target);
     assert.deepEqual(Object.keys(table).sort(), names.sort());

@@ -98,7 +98,8 @@ test("a lease is renewed despite errors, until a node says that it has ended", a
 
 test("a partly failed call reports what it did", async (t) => {
   const memories = [{ id: "1", namespace: "a" }, { id: "2", namespace: "b" }];
-  const node = await mock(t, [201, { id: "1" }], [400, {}], [200, { memories }], [200, { archived: ["1"] }], [403, {}]);
+  const first = [200, { results: [{ id: "1" }] }];
+  const node = await mock(t, first, [400, {}], [200, { memories }], [200, { archived: ["1"] }], [403, {}]);
   const db = connect(node.address);
   await assert.rejects(db.rememberMany(["a", "b"]), { message: /after 1 /, completed: [{ id: "1", related: [] }] });
   await assert.rejects(db.forgetAll({ tag: "t" }), { name: "PermissionDenied", completed: ["1"] });

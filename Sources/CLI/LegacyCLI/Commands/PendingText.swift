@@ -15,14 +15,17 @@ enum PendingText {
             + "action=\(row.string("action_type")) by=\(row.string("requested_by")) (\(row.string("requested_at")))"
     }
 
-    /// The text that a request would write, or else the title of its memory, with a warning if a store or a copy would overwrite another one.
+    /// The title of the memory and the text that would replace its own, with a warning if a store or a copy would overwrite another one.
     static func subject(of row: JSONValue) -> String {
         let replaced = row["replaces"] ?? .null
         let payload = row["payload"] ?? [:]
         let stored = replaced["title"]?.stringValue ?? payload.string("title")
         let requested = ["store", "update"].contains(row.string("action_type")) ? payload["content"]?.stringValue : nil
-        // A given title says more than the start of a long text, but not if the text changes under it.
-        let title = requested.flatMap { replaced.isNull ? nil : String($0.prefix(subjectCharactersMax)) } ?? stored
+        var title = stored
+        if let requested, !replaced.isNull {
+            let isDerived = replaced["metadata"]?["derived_title"] != nil || replaced["content"] == .string(stored)
+            title = (isDerived ? "" : stored + ": ") + requested.prefix(subjectCharactersMax)
+        }
         guard !replaced.isNull, replaced["id"] != row["payload"]?["id"] || row["action_type"] == "store" else {
             return title
         }

@@ -7,25 +7,28 @@ import Operations
 enum ErasureRoutes {
     static let all: [Route] = [
         Route(
-            "POST", "/api/v2/memories/{id}/erase", .write, erase, optionHeaders: .idempotency, id: "eraseMemory",
+            "POST", "/api/v2/memories/{id}/erase", .admin, erase, optionHeaders: .idempotency, id: "eraseMemory",
             tag: .lifecycle, summary: "Remove a memory's text from the files of all nodes",
             body: ["wait_ms?": Shapes.wait, "more?": Shapes.more],
             responses: [200: Shapes.erasure, 202: Shapes.erasure],
-            traits: [.optionalBody]),
+            traits: [.optionalBody]
+        ).servingSubtreeAdministrators(),
         Route(
-            "POST", "/api/v2/erase", .write, eraseRecords, optionHeaders: .idempotency, id: "eraseRecords",
+            "POST", "/api/v2/erase", .admin, eraseRecords, optionHeaders: .idempotency, id: "eraseRecords",
             tag: .lifecycle, summary: "Remove records from the files of all nodes",
             body: [
                 "space?": .texts, "prefix?": .texts.described("Instead of space: this space and all below it."),
                 "key?": .text.described("Only the records with this key."), "wait_ms?": Shapes.wait,
                 "labels?": .flag.described("Also erase the last label of prefix, and those below it."),
                 "more?": Shapes.more,
-            ], responses: [200: Shapes.erasure, 202: Shapes.erasure]),
+            ], responses: [200: Shapes.erasure, 202: Shapes.erasure]
+        ).servingSubtreeAdministrators(),
         Route(
-            "GET", "/api/v2/erasable", .write, listErasable, optionHeaders: .ignored, id: "listErasable",
+            "GET", "/api/v2/erasable", .admin, listErasable, id: "listErasable",
             tag: .lifecycle,
             summary: "List the ids that can be erased in a namespace and below it", query: ["namespace": .text],
-            responses: [200: Shapes.erasable]),
+            responses: [200: Shapes.erasable]
+        ).servingSubtreeAdministrators(),
         Route(
             "GET", "/api/v2/erasures", .admin, list, id: "listErasures", tag: .lifecycle,
             summary: "List the most recent erasures with their progress",
@@ -39,9 +42,10 @@ enum ErasureRoutes {
                 ]
             ]),
         Route(
-            "GET", "/api/v2/erasures/{erasure}", .write, get, optionHeaders: .ignored, id: "getErasure",
+            "GET", "/api/v2/erasures/{erasure}", .admin, get, id: "getErasure",
             tag: .lifecycle,
-            summary: "Get the progress of an erasure", responses: [200: Shapes.erasure]),
+            summary: "Get the progress of an erasure", responses: [200: Shapes.erasure]
+        ).servingSubtreeAdministrators(),
     ]
 
     static let waitMillisecondsDefault = 2_000

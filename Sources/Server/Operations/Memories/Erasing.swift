@@ -47,6 +47,9 @@ extension MemoryOperations {
     public func erase(
         id: String, waitMilliseconds: Int, hasMore: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
+        var caller = caller
+        // The series also erases the texts that this erasure makes current.
+        if hasMore { caller.warnings = nil }
         let epoch = service.fleet()?.epoch
         let target = try await target(id, in: .erasable, taking: waitMilliseconds / 1_000, caller) {
             () throws(OperationError) in
@@ -219,7 +222,7 @@ extension MemoryOperations {
     }
 
     func authorizeErasure(_ caller: Caller) async throws(OperationError) {
-        if caller.permit?.administersOnlySubtrees == true {
+        if caller.administersOnlySubtrees {
             try await authenticator.reauthenticateAfterBarrier(caller)
         } else {
             try await authenticator.authorizeAdmin(caller)

@@ -5,7 +5,7 @@ struct SubtreeAdministrator {
 
     /// Returns nil for any other caller.
     init?(_ caller: Caller, on operations: MemoryOperations) {
-        guard caller.permit?.administersOnlySubtrees == true else { return nil }
+        guard caller.administersOnlySubtrees else { return nil }
         self.caller = caller.detached
         self.operations = operations
     }
@@ -31,6 +31,8 @@ struct SubtreeAdministrator {
 }
 
 extension Caller {
+    public var administersOnlySubtrees: Bool { permit?.administersOnlySubtrees == true }
+
     /// Throws unless the caller has `admin` in all of a selection.
     func authorizeErasure(in selection: RecordSelection) throws(OperationError) {
         guard let permit, permit.administersOnlySubtrees else { return try authorize(.admin) }

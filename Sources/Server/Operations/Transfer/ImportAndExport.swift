@@ -202,7 +202,11 @@ extension MemoryOperations {
             let records = withRecords ? try reader.exportedRecords(at: now.nanoseconds) : nil
             if records != nil { export.hasVectors = try reader.hasOwnVectors() }
             export.hasWaitingVariants = try reader.hasWaitingVariants()
-            export.rules = try reader.subtreeRules().all.filter { reader.canRead($0.prefix) }
+            // Every shard has all rules, and exports those whose roots it owns.
+            export.rules = try reader.subtreeRules().all.filter { rule in
+                reader.canRead(rule.prefix)
+                    && reader.fleet.map { $0.map.owner(of: rule.prefix) == $0.shardName } != false
+            }
             var isLoaded = memories.rest == nil && records == nil
             var bytesLeft = PageLimits.loadedBytesMax
             for (name, cursor) in cursors where isLoaded {
