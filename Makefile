@@ -307,7 +307,7 @@ eval: build model ## measure recall quality in a month, on technical texts, on g
 	$(BUILD) mneme-eval
 	@bench/month/replay $(RELEASE)
 	@bench/changes/measure $(RELEASE)
-	@bench/context/measure $(RELEASE)
+	@bench/context/score $(RELEASE)
 	@bench/rankings/compare $(RELEASE)
 	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
 	@$(if $(ARGUMENTS),:,bench/locomo/run $(RELEASE))

@@ -138,6 +138,37 @@ struct ChangedFactTests {
         }
     }
 
+    @Test(arguments: [("'user':'al'", ""), ("", "'user':'bo'"), ("'role':'user'", "'role':'user'")])
+    func `a chat message, or a fact that may concern another user, only follows the hit`(
+        earlier: String, later: String
+    ) async throws {
+        try await Store.run { store in
+            await store.remember(Self.old, fields: "'namespace':'web','metadata':{\(earlier)}")
+            await store.remember(Self.new, fields: "'namespace':'web','metadata':{\(later)}")
+            expectSame(await store.recall(), [Self.old, Self.new])
+        }
+    }
+
+    @Test(arguments: ["timestamp", "source", "session_id"])
+    func `metadata that says where a fact comes from does not hide its change`(key: String) async throws {
+        try await Store.run { store in
+            await store.remember(Self.old, fields: "'namespace':'web','metadata':{'\(key)':'1'}")
+            await store.remember(Self.new, fields: "'namespace':'web','metadata':{'\(key)':'2'}")
+            expectSame(await store.recall(), [Self.new, Self.old + "*"])
+        }
+    }
+
+    @Test func `notes on the same subject do not hide a change`() async throws {
+        try await Store.run { store in
+            await store.remember(Self.old, Self.new)
+            for number in 0..<14 {
+                let note = "{'namespace':'web','title':'n\(number)','content':'we deploy on Tuesdays too'}"
+                await store.node.expect(201, "POST memories", note, by: "root")
+            }
+            expectSame(await store.recall(Self.old).first, Self.new)
+        }
+    }
+
     @Test func `a fact that the filter excludes is neither judged nor named`() async throws {
         try await Store.run { store in
             await store.remember(Self.old, fields: "'namespace':'web','metadata':{'checked':true}")

@@ -1,6 +1,7 @@
 """A support assistant that remembers each customer. docs/guide/users.md explains it, and tour.py runs it."""
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 import mnemedb
@@ -27,8 +28,10 @@ class Assistant:
         threads = Checkpointer(self.db, root=[*namespace.split("/"), "threads"])
         config: RunnableConfig = {"configurable": {"thread_id": ticket}}
         question: Any = {"messages": [("user", message)]}
-        *_, asked, reply = graph.compile(checkpointer=threads).invoke(question, config)["messages"]
-        self.db.remember_many([asked, reply], namespace=namespace, metadata={"ticket": ticket}, related=False)
+        *earlier, asked, reply = graph.compile(checkpointer=threads).invoke(question, config)["messages"]
+        place = {"ticket": ticket, "message": len(earlier)}
+        with suppress(mnemedb.ApprovalPending):
+            self.db.remember_many([asked, reply], namespace=namespace, metadata=place, related=False)
         return str(reply.content)
 
     def note(self, customer: str, fact: str, *, pin: bool = False) -> str:
@@ -47,14 +50,11 @@ class Assistant:
 
 
 def review(lead: mnemedb.Client, is_fine: Callable[[mnemedb.Request], bool]) -> None:
-    for request in lead.pending():
-        if is_fine(request):
-            lead.approve(request.id)
-        else:
-            lead.reject(request.id)
+    for request in reversed(lead.pending()):
+        decide = lead.approve if is_fine(request) else lead.reject
+        decide(request.id)
 
 
 def close_account(officer: mnemedb.Client, customer: str) -> tuple[dict[str, Any], bool]:
     """Returns her data, and whether no node has it any more."""
-    data = officer.export_user(customer)
-    return data, officer.erase_user(customer, wait_secs=60).complete
+    return officer.export_user(customer), officer.erase_user(customer, wait_secs=60).complete

@@ -64,14 +64,26 @@ package enum MetadataKey {
     /// Who said a message of a chat. It belongs to the caller.
     package static let role = "role"
 
-    private static let occasions: Set<[UInt8]> = Set(
-        ["ticket", "session", "thread", "run", "conversation", "message", "channel", "time"]
-            .flatMap { [Array($0.utf8), Array($0.utf8) + "id".utf8] })
+    private static let chats = withIDs(["ticket", "session", "thread", "conversation", "channel"])
+    private static let occasions = chats.union(withIDs(["run", "message", "time"]))
+    private static let origins = occasions.union(withIDs(["timestamp", "date", "createdat", "turn", "source"]))
+
+    private static func withIDs(_ names: [String]) -> Set<[UInt8]> {
+        Set(names.flatMap { [Array($0.utf8), Array($0.utf8) + "id".utf8] })
+    }
+
+    private static func folded(_ key: String) -> [UInt8] {
+        key.utf8.filter { !"_-".utf8.contains($0) }.map(ASCIIFold.lowercased)
+    }
 
     /// Whether a member says when or where a text was said, as `ticket`, `session_id` and `threadId` do. Level 18.
-    static func namesOccasion(_ key: String) -> Bool {
-        occasions.contains(key.utf8.filter { !"_-".utf8.contains($0) }.map(ASCIIFold.lowercased))
-    }
+    static func namesOccasion(_ key: String) -> Bool { occasions.contains(folded(key)) }
+
+    /// Whether a member names the chat of a message. Only reads use this.
+    package static func namesChat(_ key: String) -> Bool { chats.contains(folded(key)) }
+
+    /// Whether a member says where a fact comes from, and not whom it concerns. Only reads use this.
+    package static func namesOrigin(_ key: String) -> Bool { origins.contains(folded(key)) }
 
     /// Apply compares facts with this set, so a change to it needs a feature level.
     private static let reserved: Set = [

@@ -70,6 +70,21 @@ class Context(Store):
         expected = ["assistant: " + turns[0]["content"], "user: sure", "user: ann@example.org"]
         self.assertEqual(self.lines("email address"), expected)
 
+    def test_a_repeated_answer_stays_with_each_of_its_questions(self):
+        turns = chat("A newsletter?", ">no", "Shall I cancel your subscription?", ">no", "An invoice?", ">yes")
+        for _ in range(2):
+            self.db.remember_many(turns, namespace="users/ann")
+        self.assertEqual(self.lines("cancel subscription"), ["assistant: " + turns[2]["content"], "user: no"])
+        self.assertEqual(self.db.count(), 6)
+
+    def test_a_question_gets_no_answer_that_was_given_to_another(self):
+        stored = self.db.remember_many(chat("Do you have diabetes?", ">No", "A callback?", ">Yes"), namespace="users/ann")
+        self.db.forget(stored[1].id)
+        self.assertEqual(self.lines("diabetes")[1:], ["assistant: A callback?", "user: Yes"])
+        for ticket, turn in (1, "Shall I close your account?"), (2, ">Yes, go ahead"), (1, ">Never"):
+            self.db.remember_many(chat(turn), namespace="users/ann", metadata={"ticket": ticket})
+        self.assertEqual(self.lines("close account"), ["assistant: Shall I close your account?", "user: Never"])
+
     def test_a_reply_that_the_filter_excludes_stays_out(self):
         self.db.remember_many(chat("What is your PIN?"), namespace="users/ann", metadata={"open": True})
         self.db.remember_many(chat(">4711"), namespace="users/ann")
@@ -91,6 +106,22 @@ class Context(Store):
             text = self.db.context("green tea", namespace="users/ann", budget_tokens=budget)
             self.assertIn("green tea", text)
             self.assertLessEqual(len(text), 3 * budget + 40)
+
+    def test_pins_get_the_budget_that_matches_leave(self):
+        for number in range(12):
+            self.db.remember(f"Standing wish {number}: " + "be kind " * 7, namespace="users/ann", pin=True)
+        self.db.remember("Drinks green tea", namespace="users/ann")
+        self.assertEqual(len(self.lines("green tea")), 13)
+        with self.assertLogs("mnemedb") as logged:
+            self.lines(budget_tokens=100)
+        self.assertIn("pinned facts of users/ann do not fit", logged.output[0])
+
+    def test_a_message_whose_time_is_no_past_date_is_dated_now(self):
+        now = datetime.now(timezone.utc)
+        times = "10:32 AM", 12.5, {"seconds": 1}, 1e6 * now.timestamp(), now + timedelta(hours=3)
+        with self.assertLogs("mnemedb"):
+            self.db.remember_many([{"role": "user", "content": repr(time), "timestamp": time} for time in times])
+        self.assertEqual([abs(it.created_at - now) < timedelta(minutes=10) for it in self.db.list()], [True] * 5)
 
     def test_dates_are_those_of_the_messages_in_the_users_time_zone(self):
         sent = datetime(2024, 5, 8, 23, 30, tzinfo=timezone.utc)
@@ -154,7 +185,9 @@ class Review(Store):
         self.assertEqual((asked.current_content[-9:], asked.content[-10:]), ("900 euros", "5000 euros"))
         self.assertTrue(lead.approve(asked.id))
         self.assertRaises(mnemedb.ApprovalPending, self.db.remember_many, ["a", "b"], namespace="users/ann")
-        lead.reject(lead.pending()[0].id)
+        self.assertEqual([asked.content for asked in lead.pending()], ["b", "a"])
+        for asked in lead.pending():
+            lead.reject(asked.id)
         self.assertEqual((lead.pending(), self.lines("refund")), ([], ["Wants a refund of 5000 euros"]))
 
     def test_a_moved_store_still_reviews_writes(self):
@@ -190,6 +223,31 @@ class Erasure(Store):
         self.sandbox.run("erase", "--namespace=users/anna", "--yes")
         self.assertEqual(self.left(), (["users/Ann"], ["Ann"]))
 
+    def test_a_key_says_which_adapters_it_could_not_search(self):
+        self.db.records.put(["langgraph", "store", "users", "ann"], "k", "hers")
+        self.db.remember("hers", namespace="users/ann")
+        warning = self.client("officer", "admin", "users/**").erase_user("ann", wait_secs=60).warning
+        self.assertRegex(warning, "not searched.*langgraph/store")
+
+    def test_a_memory_that_moved_beyond_the_key_is_named(self):
+        self.fill()
+        self.send(self.sandbox.environment["MNEME_API_KEY"], "PUT", f"/api/v1/memories/{self.ids['ann']}", {"namespace": "team"})
+        result = self.client("officer", "admin", "users/**").erase_user("ann", wait_secs=60)
+        self.assertEqual((result.ids, result.moved), ([], [self.ids["ann"]]))
+
+    def test_items_under_an_id_that_needs_escaping_are_hers(self):
+        for user in "Ann Lee", "Ann%20Lee%":
+            self.db.records.put(["users", user], "k", user)
+        self.db.erase_user("Ann Lee", wait_secs=60)
+        self.assertEqual(self.left()[1], ["Ann%20Lee%"])
+
+    def test_a_thread_that_somebody_continued_without_an_id_is_only_named(self):
+        for thread, headers in ("own", [{"user_id": "ann"}]), ("shared", [{"user_id": "ann"}, {"parent": "0"}]):
+            for number, header in enumerate(headers):
+                self.db.records.put(["langgraph", "checkpoints", thread, "~"], f"c/{number}", header)
+        result = self.db.erase_user("ann", wait_secs=60)
+        self.assertEqual((result.records, result.similar_spaces), (1, [("langgraph", "checkpoints", "shared")]))
+
     def test_a_key_erases_nothing_beyond_its_grant(self):
         self.fill()
         other = self.db.erase(self.db.remember("gone", namespace="users/cy").id).number
@@ -220,6 +278,9 @@ class Erasure(Store):
         self.assertEqual(self.left(), (["users/ann", "users/anna"], ["Ann is back", "ann", "anna"]))
         self.sandbox.run("erase", f"--repeat={erasures}", "--yes")
         self.assertEqual(self.left(), (["users/anna"], ["Ann is back", "anna"]))
+        self.db.records.put(["users", "ann"], "k", "ann is back")
+        self.sandbox.run("erase", f"--repeat={erasures}", "--yes")
+        self.assertIn("ann is back", self.left()[1])
 
 
 if __name__ == "__main__":

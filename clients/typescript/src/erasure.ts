@@ -24,7 +24,8 @@ export class Eraser {
   readonly #lists: Fields[] = [];
   readonly #reports: { shard: Shard; report: Fields }[] = [];
 
-  constructor(session: Session, namespace: string, { signal, idempotencyKey = newKey() }: WriteOptions, isUser = false) {
+  constructor(session: Session, namespace: string, options: WriteOptions, isUser = false) {
+    const { signal, idempotencyKey = newKey() } = options;
     this.#isUser = isUser;
     // A stale list of ids would lack the newest memories.
     this.#session = session.with({ consistency: "linearizable" });

@@ -1,7 +1,8 @@
 import { array, fields, prose, segment, someTags, text, version, WRITE } from "./arguments.js";
 import { Eraser } from "./erasure.js";
 import { MnemeError, NotFound } from "./errors.js";
-import { readMessage } from "./messages.js";
+import { readMessages } from "./messages.js";
+import { approvalPending } from "./responses.js";
 import type { Reply } from "./responses.js";
 import { newKey } from "./session.js";
 import type { Session } from "./session.js";
@@ -150,7 +151,7 @@ export class Memories {
   async rememberMany(items: readonly ChatItem[], options: RememberOptions = {}): Promise<RememberedList> {
     const shared = writable({ ...fields(options, REMEMBER), unless_corrected: true });
     warnIfDropped(await this.#otherAuthor(options, options));
-    const messages: (Fields | undefined)[] = array(items, "items").map(readMessage);
+    const messages = readMessages(array(items, "items"));
     const skipped = [...messages.keys()].filter((index) => !messages[index]);
     const { signal, idempotencyKey = newKey() } = options;
     const results: Remembered[] = [];
@@ -159,14 +160,20 @@ export class Memories {
       ...shared, ...(metadata && { metadata: { ...metadata, ...shared.metadata } }), content,
       created_at: shared.ttl_secs === undefined ? time : undefined,
     }));
-    while (results.length < all.length) {
-      const offset = results.length;
+    const pending: Fields[] = [];
+    while (results.length + pending.length < all.length) {
+      const offset = results.length + pending.length;
       const request = { items: firstBatch(all.slice(offset, offset + ITEMS_MAX)), offset };
       const sent = this.#session.write("POST", "/api/v2/remember/many", request, { signal, idempotencyKey }, "many");
       for (const result of (await sent.catch(report)).body.results) {
-        results.push(remembered(result));
+        if (result.pending_id) pending.push(result);
+        else results.push(remembered(result));
         if (result.warning) process.emitWarning(result.warning, "MnemeWarning");
       }
+    }
+    if (pending.length > 0) {
+      const error = approvalPending({ ...pending[0], pending_ids: pending.map((request) => request.pending_id) });
+      throw Object.assign(error, { completed: results });
     }
     return Object.defineProperty(results, "skipped", { value: skipped }) as RememberedList;
   }

@@ -1,5 +1,5 @@
 // Finds what was said in the messages of chat SDKs.
-import { anyText, prose, text, time } from "./arguments.js";
+import { anyText, prose, text } from "./arguments.js";
 import { InvalidRequest } from "./errors.js";
 import type { Fields } from "./types.js";
 
@@ -7,8 +7,10 @@ import type { Fields } from "./types.js";
 const TEXT_BYTES_MAX = 65_536;
 const CONTROL = /(?![\t\n]|\r\n)\p{Cc}/u;
 
-// This is in the year 5138.
+// A smaller number is a position in a recording. A larger one counts milliseconds.
+const SECONDS_MIN = 1e8;
 const SECONDS_MAX = 1e11;
+const CLOCK_SKEW_MS_MAX = 60_000;
 
 // LangChain has the role as the message's type.
 const ROLES = new Map([["human", "user"], ["ai", "assistant"], ["system", "system"], ["tool", "tool"]]);
@@ -42,16 +44,19 @@ function contentOf(item: any, hasRole: boolean, name: string): string {
   return parts.flatMap((part) => textsOf(part, name)).join("\n");
 }
 
-/** Returns when a message was sent, if it says so. A number counts seconds or milliseconds since 1970. */
-function timeOf(message: any, name: string): string | undefined {
-  const sent = message.createdAt ?? message.created_at ?? message.timestamp ?? "";
-  if (sent === "") return undefined;
-  const date = typeof sent === "number" ? new Date(sent > SECONDS_MAX ? sent : 1000 * sent) : sent;
-  return time(date, `the time of ${name}`);
+/** Returns a date, RFC 3339, or seconds or milliseconds since 1970 for a request, and nothing for anything else. */
+function pastTime(sent: any): string | undefined {
+  let milliseconds = NaN;
+  if (/^\d+(\.\d*)?$/.test(sent)) {
+    if (sent >= SECONDS_MIN) milliseconds = sent * (sent > SECONDS_MAX ? 1 : 1000);
+  } else if (sent?.getTime || /^\d{4}-/.test(sent)) {
+    milliseconds = new Date(sent).getTime();
+  }
+  return milliseconds < Date.now() + CLOCK_SKEW_MS_MAX ? new Date(milliseconds).toISOString() : undefined;
 }
 
 /** Returns the content, the time and the metadata of an item of `rememberMany`, or undefined if it is to be skipped. */
-export function readMessage(item: any, index: number): Fields | undefined {
+function readMessage(item: any, index: number): Fields | undefined {
   const name = `item ${index}`;
   const role = item?.role ?? ROLES.get(item?.getType?.() ?? item?.type);
   if (role === "system" || role === "developer") return undefined;
@@ -64,10 +69,31 @@ export function readMessage(item: any, index: number): Fields | undefined {
     if (isTool) check(content.trim(), name);
     const speaker = message.name?.trim?.() ? prose(message.name, "name") : message.name || undefined;
     const metadata = role === undefined ? undefined : { role: text(role, "role"), name: speaker };
-    return { content: prose(content, name), metadata, time: timeOf(message, name) };
+    const sent = message.createdAt ?? message.created_at ?? message.timestamp ?? "";
+    return { content: prose(content, name), metadata, time: pastTime(sent), hasTime: sent !== "" };
   } catch (error) {
     if (!isTool) throw error;
     process.emitWarning(`skipped a tool's result: ${(error as Error).message}`, "MnemeWarning");
     return undefined;
   }
+}
+
+/** Returns a message for each item of `rememberMany`, or undefined for one that is to be skipped. */
+export function readMessages(items: unknown[]): (Fields | undefined)[] {
+  const messages = items.map(readMessage);
+  const seen = new Set<string>();
+  for (const [index, message] of messages.entries()) {
+    if (!message?.metadata) continue;
+    // A second "no" answers another question, so it must be another memory.
+    const words = message.content.trim().toLowerCase().replace(/[.!]{1,9}$/, "");
+    const identity = JSON.stringify([words, message.metadata, message.time]);
+    if (seen.has(identity)) message.metadata.message = index;
+    seen.add(identity);
+  }
+  const undated = [...messages.keys()].filter((index) => messages[index]?.hasTime && !messages[index]?.time);
+  if (undated.length > 0) {
+    const warning = `the time of item ${undated[0]} is not a past date, so ${undated.length} items are dated now`;
+    process.emitWarning(warning, "MnemeWarning");
+  }
+  return messages;
 }

@@ -59,10 +59,7 @@ export function interpret(
   }
   // A proxy that compresses responses changes "7" to W/"7" or "7-gzip".
   const version = header("etag")?.match(/\d+/)?.[0];
-  if (status === 202 && body.pending_id) {
-    const advice = `run \`mneme pending approve ${body.pending_id}\``;
-    throw new errors.ApprovalPending(`the write waits for approval; ${advice}`, status, body);
-  }
+  if (status === 202 && body.pending_id) throw approvalPending(body);
   if (status < 300 && body.warning) process.emitWarning(body.warning, "MnemeWarning");
   if (status < 300) return { body, version, position: header("x-mneme-position"), shard: header("x-mneme-shard") };
   const reason = body.error ?? `the node responded with status ${status}`;
@@ -107,4 +104,9 @@ export function broken(error: Fields, wasReached: boolean): Failure {
     return { reason: `cannot connect: ${detail ?? message}`, isLasting: true, mayHaveWritten };
   }
   return { reason: `the connection broke: ${message}`, mayHaveWritten: code !== "UND_ERR_CONNECT_TIMEOUT" };
+}
+
+export function approvalPending(body: Fields): errors.ApprovalPending {
+  const advice = `run \`mneme pending approve ${body.pending_id}\``;
+  return new errors.ApprovalPending(`the write waits for approval; ${advice}`, 202, body);
 }

@@ -52,8 +52,8 @@ export class Users extends Memories {
   }
 
   /**
-   * Returns what `eraseUser` would erase, without history, in the form that `mneme import` accepts. The adapters'
-   * records outside her namespace are in `adapter_records`. `not_exported` names similar places.
+   * Returns what `eraseUser` would erase, without history. `mneme import` restores her namespace from it, but not
+   * `adapter_records`, which are the adapters' records elsewhere. `not_exported` names similar places.
    */
   async exportUser(userId: UserId, options: CallOptions = {}): Promise<Fields> {
     fields(options, "signal");

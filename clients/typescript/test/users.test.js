@@ -28,6 +28,13 @@ describe("a user's memory", () => {
     await assert.rejects(db.context("email", {}), TypeError);
   });
 
+  it("keeps a repeated answer, and a message whose time is no past date", async () => {
+    const times = ["10:32 AM", 12.5, Date.now() + 86_400_000];
+    await db.rememberMany(times.map((timestamp) => ({ role: "user", content: "no", timestamp })), { namespace: "odd" });
+    const ages = (await db.list({ namespace: "odd" })).map(({ createdAt }) => Math.abs(Date.now() - createdAt));
+    assert.deepEqual(ages.map((age) => age < 600_000), [true, true, true]);
+  });
+
   it("stores a long chat in order", async () => {
     const texts = Array.from({ length: 120 }, (_, number) => `message ${number}`);
     const stored = await db.rememberMany(texts, { namespace: "long", related: false });
@@ -48,8 +55,9 @@ describe("a user's memory", () => {
   it("is reviewed by a lead", async () => {
     const policy = JSON.stringify({ write: "approve", approver: { agent: "lead" } });
     await mneme("subtrees", "set", "review/**", "--policy", policy, "--endpoints", db.endpoints[0]);
-    for (const text of ["good", "bad"]) await assert.rejects(db.remember(text, { namespace: "review" }), ApprovalPending);
+    await assert.rejects(db.rememberMany(["good", "bad", "worse"], { namespace: "review" }), ApprovalPending);
     const lead = db.withOptions({ agentId: "lead" });
+    assert.equal((await lead.pending()).length, 3);
     for (const { id, content } of await lead.pending()) await (content === "good" ? lead.approve(id) : lead.reject(id));
     assert.deepEqual((await db.list({ namespace: "review" })).map(({ content }) => content), ["good"]);
     assert.deepEqual(await lead.pending(), []);

@@ -13,6 +13,19 @@ struct RepeatedErasures {
         case records(JSONValue)
     }
 
+    private struct Listed {
+        let id: String
+        let time: Int64
+
+        init?(_ erasure: JSONValue) {
+            guard let id = erasure["id"]?.stringValue, let time = Timestamp.parse(erasure.string("at")) else {
+                return nil
+            }
+            self.id = id
+            self.time = time
+        }
+    }
+
     let cluster: MemoryClient
 
     func printList() async throws {
@@ -20,9 +33,10 @@ struct RepeatedErasures {
     }
 
     func run(from path: String, _ arguments: ErasureArguments) async throws {
-        // An erasure that the store has came before the backup. Repeating it would erase what was written since.
-        let done = Set(try await listed().map(Self.identity))
-        let ids = try Self.read(path).filter { !done.contains(Self.identity(of: $0)) }.map { $0.string("id") }
+        // Repeating an erasure that the store has had, then or since, would erase what was written after it.
+        let latest = Dictionary(
+            try await listed().compactMap(Listed.init).map { ($0.id, $0.time) }, uniquingKeysWith: max)
+        let ids = try Self.read(path).filter { $0.time > latest[$0.id] ?? .min }.map(\.id)
         let steps = try await steps(for: ids)
         if !arguments.yes { try arguments.ask("Repeat \(steps.count) erasures?") }
         var reports: [ErasureReport] = []
@@ -53,9 +67,7 @@ struct RepeatedErasures {
             .flatMap { $0.rows("erasures") }
     }
 
-    private static func identity(of erasure: JSONValue) -> [String] { [erasure.string("at"), erasure.string("id")] }
-
-    private static func read(_ path: String) throws -> [JSONValue] {
+    private static func read(_ path: String) throws -> [Listed] {
         let text = try String(contentsOfFile: path, encoding: .utf8)
         return try text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
             .filter { !$0.element.allSatisfy(\.isWhitespace) }
@@ -64,8 +76,8 @@ struct RepeatedErasures {
                     "line \(number + 1) of \(path) is not from `mneme erase --list`; nothing was erased")
                 let erasure: JSONValue
                 do { erasure = try JSONValue.parse(String(line)) } catch { throw problem }
-                guard !identity(of: erasure).contains("") else { throw problem }
-                return erasure
+                guard let listed = Listed(erasure) else { throw problem }
+                return listed
             }
     }
 

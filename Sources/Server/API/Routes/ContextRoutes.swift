@@ -22,6 +22,7 @@ enum ContextRoutes {
                 200: [
                     "text": .text.described("Empty if nothing is pinned and nothing matches."),
                     "ids": .texts.described("The memories in the text, in order."),
+                    "warning?": .text.described("Pinned facts were left out."),
                 ]
             ], traits: [.gathered])
     ]
@@ -31,6 +32,7 @@ enum ContextRoutes {
         _ = try fields.requiredText("namespace")
         let query = try RecallQuery(context: fields.optionalText("query") ?? "", fields, isInFleet: false)
         let found = try await PromptContext.of(query, on: call.operations, as: call.caller)
-        return found.response(200, ["ids": .strings(found.value.ids), "text": .string(found.value.text)])
+        let body: JSONValue = ["ids": .strings(found.value.ids), "text": .string(found.value.text)]
+        return found.response(200, body.adding("warning", found.value.warning.map(JSONValue.string)))
     }
 }

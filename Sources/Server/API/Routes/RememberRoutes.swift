@@ -19,8 +19,10 @@ enum RememberRoutes {
                 "offset?": .count.described("The items that earlier requests with this idempotency key have stored."),
             ],
             responses: [
-                200: ["results": .list(Shapes.remembered).described("Of the first items. Send the others again.")],
-                202: Shape.queuedAction,
+                200: [
+                    "results": .list(.either(Shapes.remembered, .queuedAction))
+                        .described("Of the first items. Send the others again.")
+                ]
             ]),
         Route(
             "POST", "/api/v2/memories/{id}/forget", .write, forget, id: "forgetMemory", tag: .memories,
@@ -47,7 +49,7 @@ enum RememberRoutes {
         return result.response(result.value.status, result.value.body)
     }
 
-    /// Only the first item can fail the request or wait for approval, so that such a response means what it does for one text.
+    /// Only the first item can fail the request, so that an error means what it does for one text.
     private static func rememberMany(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(needsBody: true)
         let items = try fields.elements("items", isRequired: true)
@@ -61,14 +63,12 @@ enum RememberRoutes {
         }
         let deadline = ContinuousClock.now + batchTime
         var last = try await remember(at: 0)
-        guard last.value.status != 202 else { return last.response(202, last.value.body) }
         var results = [last.value.body]
         while results.count < items.count, ContinuousClock.now < deadline {
             do { last = try await remember(at: results.count) } catch {
                 if case .service(.outcomeUnknown)? = (error as? OperationError)?.reason { throw error }
                 break
             }
-            guard last.value.status != 202 else { break }
             results.append(last.value.body)
         }
         return last.response(200, ["results": .array(results)])

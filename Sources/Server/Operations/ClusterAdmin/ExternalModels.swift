@@ -59,19 +59,25 @@ extension ClusterAdmin {
         return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0, warning: warning))
     }
 
-    /// Returns the mean cosine of some unrelated texts. Each has its own request, because an endpoint may take no more.
+    /// Returns the mean cosine of some unrelated texts.
     private static func unrelatedCosine(
         of model: ExternalModel, at endpoint: EmbeddingEndpoint, until deadline: ContinuousClock.Instant
     ) async throws(OperationError) -> Float {
-        var vectors: [[Float]] = []
-        for text in unrelatedTexts {
+        func embed(_ texts: [String]) async throws(EndpointFailure) -> [[Float]] {
             do {
-                let answer = try await endpoint.embed(
-                    [model.documentPrefix + text], isCheck: true, within: deadline - .now)
-                vectors += answer.vectors.compactMap(\.self)
+                return try await endpoint.embed(texts, isCheck: true, within: deadline - .now).vectors.compactMap(
+                    \.self)
             } catch {
-                throw unusable(model, because: error.text)
+                // An endpoint may take only one text in a request.
+                guard case .rejected = error.kind, texts.count > 1 else { throw error }
+                var vectors: [[Float]] = []
+                for text in texts { vectors += try await embed([text]) }
+                return vectors
             }
+        }
+        let vectors: [[Float]]
+        do { vectors = try await embed(unrelatedTexts.map { model.documentPrefix + $0 }) } catch {
+            throw unusable(model, because: error.text)
         }
         let cosines = vectors.indices.flatMap { index in
             vectors[..<index].map { zip($0, vectors[index]).map(*).reduce(0, +) }

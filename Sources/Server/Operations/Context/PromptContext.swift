@@ -14,6 +14,7 @@ public struct PromptContext: Sendable {
     public private(set) var text = ""
     /// The memory of each line.
     public private(set) var ids: [String] = []
+    public private(set) var warning: String?
 
     /// - Parameter query: Its namespace, filter, time zone and budget count. With a blank text, only pins are returned.
     public static func of(
@@ -42,15 +43,23 @@ public struct PromptContext: Sendable {
         let pins = pinned.value.map { pin in
             matches.first { $0.memory.id == pin.id } ?? RecallHit(memory: pin, score: 0)
         }
-        let first = lines(pins, within: matches.isEmpty ? budget : budget / 2)
-        let pinnedIDs = pins.prefix(first.lines.count).map(\.memory.id)
-        let others = matches.filter { !pinnedIDs.contains($0.memory.id) }
-        let second = lines(others, within: budget - first.tokenCount)
+        // Pins get half of the budget, and then what the matches have left.
+        let half = lines(pins, within: budget / 2)
+        let others = matches.filter { match in
+            !pins.prefix(half.lines.count).contains { $0.memory.id == match.memory.id }
+        }
+        let second = lines(others, within: budget - half.tokenCount)
         let shown = Array(others.prefix(second.lines.count))
+        let remainingPins = pins.filter { pin in !shown.contains { $0.memory.id == pin.memory.id } }
+        let first = lines(remainingPins, within: max(budget / 2, budget - second.tokenCount))
         operations.countAccess(of: shown, by: prompt, caller)
 
         var context = PromptContext()
-        context.ids = pinnedIDs + shown.map(\.memory.id)
+        context.ids = (remainingPins.prefix(first.lines.count) + shown).map(\.memory.id)
+        if first.lines.count < remainingPins.count {
+            let count = remainingPins.count - first.lines.count
+            context.warning = "\(count) pinned facts of \(namespace) do not fit; raise budget_tokens, or unpin some"
+        }
         if !context.ids.isEmpty {
             context.text = ([opening] + first.lines + second.lines + [closing]).joined(separator: "\n")
         }

@@ -12,7 +12,8 @@ struct EraseCopiesCall: ShardCall {
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> NoReply {
         try await operations.authorizeErasure(caller)
         let epoch = operations.service.fleet()?.epoch
-        let requests = try await operations.query("copies", caller, needs: .write) { reader, _ throws(StoreError) in
+        let requests = try await operations.query("copies", caller, needs: caller.erasureAccess) {
+            reader, _ throws(StoreError) in
             try reader.requestIDs(storing: id, or: titles)
         }
         var confined = caller

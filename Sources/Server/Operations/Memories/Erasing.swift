@@ -68,7 +68,8 @@ extension MemoryOperations {
             try reader.warningsOfPeers(erasing: [command.id] + reader.otherIDs(of: command.id))
         }.value
         if hasMore { await announce(moreErasures: true, caller) }
-        let committed = try await submit(.erase(command), caller, at: now(), mayMissQuorum: true)
+        let committed = try await submit(
+            .erase(command), caller, needs: caller.erasureAccess, at: now(), mayMissQuorum: true)
         if !hasMore { await announce(moreErasures: false, caller) }
         if service.fleet()?.epoch != epoch, case .counted = committed.outcome {
             try await eraseAfterMove(command.id, caller)
@@ -148,7 +149,7 @@ extension MemoryOperations {
         }
         for steps in aborts.value {
             let committed = try await submit(
-                .writeRecords(WriteRecordsCommand(steps)), caller, at: synchronizedNow())
+                .writeRecords(WriteRecordsCommand(steps)), caller, needs: caller.erasureAccess, at: synchronizedNow())
             switch committed.outcome {
             case .recordsWritten, .recordConflict: continue
             default: throw refusal(committed)
@@ -172,7 +173,8 @@ extension MemoryOperations {
         var command = first
         var sender = caller
         while true {
-            let committed = try await submit(.eraseRecords(command), sender, at: synchronizedNow())
+            let committed = try await submit(
+                .eraseRecords(command), sender, needs: caller.erasureAccess, at: synchronizedNow())
             guard case .unfinished(_, let cursor) = committed.outcome else { return committed }
             // A retry gets the cursor of the first step again, so it spares the records that were written since.
             command.cursor = cursor
@@ -239,7 +241,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> String {
         guard target.isRepeatedPrefix, target.id == id else { return target.id }
         let first = try await submit(
-            .erase(EraseCommand(id: id)), caller, at: now(), mayMissQuorum: true)
+            .erase(EraseCommand(id: id)), caller, needs: caller.erasureAccess, at: now(), mayMissQuorum: true)
         return try await waitForErasure(of: id, first, milliseconds: 0, caller).value.erasure.id
     }
 

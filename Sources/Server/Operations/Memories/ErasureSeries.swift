@@ -49,7 +49,8 @@ extension MemoryOperations {
             throw .invalid("the namespace has more than \(Self.erasableMax) memories; erase those below it one by one")
         }
         try refusePattern(namespace, found: named.value.count)
-        let here = try await LastNamespacesCall(ids: named.value).run(on: self, as: caller)
+        // A memory may have moved to a namespace that the caller cannot read.
+        let here = try await LastNamespacesCall(ids: named.value).run(on: self, as: .fleet)
         let elsewhere = try await namespacesOnOtherShards(of: named.value.filter { here[$0] == nil })
         var found = ErasableIDs()
         found.labelShards = await labelShards(within: namespace)

@@ -29,8 +29,16 @@ public struct SimilarPlaces: Sendable {
         scopes = try reader.conversationScopes(resembling: root).filter { found in
             !spaces.contains { found.root.labels.starts(with: $0.labels) }
         }
-        guard max(namespaces.count, spaces.count) > Self.countMax else { return }
-        warning = "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed."
+        var warnings: [String] = []
+        if max(namespaces.count, spaces.count) > Self.countMax {
+            warnings.append(
+                "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed.")
+        }
+        let unreadable = try reader.unreadableAdapterRoots(ofUserAt: root)
+        if !unreadable.isEmpty {
+            warnings.append("not searched, because the key may not read there: \(unreadable.joined(separator: ", ")).")
+        }
+        warning = warnings.isEmpty ? nil : warnings.joined(separator: " ")
     }
 
     /// Returns what neither an export nor an erasure of the namespace reaches. In a fleet, each shard lists its own.

@@ -33,6 +33,9 @@ struct SubtreeAdministrator {
 extension Caller {
     public var administersOnlySubtrees: Bool { permit?.administersOnlySubtrees == true }
 
+    /// The permission for an erasure's commands. That of a subtree's administrator is also checked by namespace.
+    var erasureAccess: Access { administersOnlySubtrees ? .write : .admin }
+
     /// Throws unless the caller has `admin` in all of a selection.
     func authorizeErasure(in selection: RecordSelection) throws(OperationError) {
         guard let permit, permit.administersOnlySubtrees else { return try authorize(.admin) }

@@ -53,7 +53,7 @@ extension MemoryOperations {
         taking seconds: Int = 0, _ caller: Caller, admit: () async throws(OperationError) -> Void = {}
     ) async throws(OperationError) -> WriteTarget {
         try check(Validation.id(id))
-        try caller.authorize(scope == .erasable && !caller.administersOnlySubtrees ? .admin : .write)
+        try caller.authorize(scope == .erasable ? caller.erasureAccess : .write)
         try await requireHolder(of: scope.search(for: id), writing: namespace, taking: seconds, caller)
         try await admit()
         var target = WriteTarget(id: id)

@@ -98,9 +98,13 @@ extension StoreReader {
     public func adapterSpaces(ofUserAt root: String) throws(StoreError) -> [RecordSpace] {
         guard let user = Self.userID(of: root) else { return [] }
         let label = user.hasPrefix("~") ? "~" + user : user
-        let spaces = [
+        var spaces = [
             RecordSpace(["anthropic", "memory", label]), RecordSpace(["langgraph", "store", "users", user]),
         ]
+        // LangGraph's items without a root have the id unescaped. With a `%`, it is another user's escaped id.
+        if !root.hasSameBytes(as: "users/" + user), !user.utf8.contains(UInt8(ascii: "%")) {
+            spaces.append(RecordSpace(["users", user]))
+        }
         var found: [RecordSpace] = []
         for space in spaces where canRead(space.namespace) {
             if try size(ofSpacesBelow: space).records > 0 { found.append(space) }
@@ -108,26 +112,42 @@ extension StoreReader {
         return found
     }
 
+    /// Returns the adapters' roots that are in use and may have the user of `users/ID`, but that cannot be read.
+    public func unreadableAdapterRoots(ofUserAt root: String) throws(StoreError) -> [String] {
+        guard Self.userID(of: root) != nil else { return [] }
+        var found: [String] = []
+        for space in [["anthropic", "memory"], Self.threadRoot, ["langgraph", "store"]].map({ RecordSpace($0) })
+        where !canRead(space.namespace) {
+            if try size(ofSpacesBelow: space).records > 0 { found.append(space.namespace) }
+        }
+        return found
+    }
+
     /// Returns LangGraph's threads with a checkpoint whose `user_id` spells the root or its last part.
     ///
     /// Only below the default root is a space known to be a thread. Elsewhere any writer could make its parent look like one.
-    /// - Returns: also whether every `user_id` of the thread is exactly the user of `users/ID`.
+    /// - Returns: also whether every checkpoint of the thread has exactly the user of `users/ID`.
     public func threads(resembling root: String) throws(StoreError) -> [(space: RecordSpace, isOnlyHers: Bool)] {
         let start = Array(#"{"user_id":"#.utf8)
         let own = NamespaceSet(subtree: root)
         var users: [RecordSpace: Set<[UInt8]>] = [:]
+        var withoutUser = Set<RecordSpace>()
         try database.scan(
             """
-            SELECT s.path, substr(v.value, ?2 + 1, 4096) FROM record_spaces s
+            SELECT s.path, substr(v.value, 1, ?2) = ?1, substr(v.value, ?2 + 1, 4096) FROM record_spaces s
             CROSS JOIN records r ON r.space = s.id AND r.key >= CAST('c/' AS BLOB) AND r.key < CAST('c0' AS BLOB)
-            CROSS JOIN record_values v ON v.version = r.version WHERE substr(v.value, 1, ?2) = ?1
+            CROSS JOIN record_values v ON v.version = r.version
             """, [.blob(start), .count(start.count)]
         ) { row in
             let space = RecordSpace(path: row.blob(0))
             guard canRead(space.namespace), own?.contains(space.namespace) == false else { return true }
             let isThread = space.labels.count == 4 && space.labels.starts(with: Self.threadRoot)
-            users[isThread ? RecordSpace(space.labels.dropLast()) : space, default: []]
-                .insert(Self.quotedStart(of: row.blob(1)))
+            let thread = isThread ? RecordSpace(space.labels.dropLast()) : space
+            if row.int64(1) == 1 {
+                users[thread, default: []].insert(Self.quotedStart(of: row.blob(2)))
+            } else {
+                withoutUser.insert(thread)
+            }
             return true
         }
         let spellings = [Self.folded(root), Self.person(of: root)]
@@ -140,7 +160,8 @@ extension StoreReader {
                     || ids.contains(where: { spellings.contains(Self.folded(Self.comparable($0, with: spellings[0]))) })
             else { return nil }
             let isThread = space.labels.count == 3 && space.labels.starts(with: Self.threadRoot)
-            return (space, isThread && user != nil && quoted.count == 1 && isHers == [true])
+            let isOnlyHers = isThread && user != nil && quoted.count == 1 && isHers == [true]
+            return (space, isOnlyHers && !withoutUser.contains(space))
         }
     }
 

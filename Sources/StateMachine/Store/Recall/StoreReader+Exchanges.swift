@@ -24,11 +24,12 @@ extension StoreReader {
             func messages(by step: (RowDirectory.Packed) -> Int64, count: Int) throws(StoreError) -> [ChatMessage] {
                 var found: [ChatMessage] = []
                 var last = row
-                while found.count < count, let next = view.directory.packed(last).map(step),
-                    let message = try passing(next).flatMap(ChatMessage.init),
-                    ConversationTurns.areCloseInTime(own.memory, message.memory)
-                {
-                    found.append(message)
+                for _ in 0..<count {
+                    guard let next = view.directory.packed(last).map(step),
+                        let message = try passing(next).flatMap(ChatMessage.init),
+                        ConversationTurns.areCloseInTime(own.memory, message.memory)
+                    else { break }
+                    if own.isInChat(of: message) { found.append(message) }
                     last = next
                 }
                 return found
@@ -69,12 +70,23 @@ private struct ChatMessage {
 
     var isAssistant: Bool { Self.assistants.contains(speaker) }
 
-    /// Returns the next speaker's messages, and the answer to them if they end with a question.
+    /// False if the two name different tickets, sessions or the like.
+    func isInChat(of other: ChatMessage) -> Bool {
+        let others = other.memory.metadataObject
+        return memory.metadataObject.members.allSatisfy {
+            !MetadataKey.namesChat($0.key) || others[$0.key] ?? $0.value == $0.value
+        }
+    }
+
+    /// Returns the next speaker's messages, and the answer to them if they end with a question. The speaker's own later
+    /// messages come before them, because the reply may be to one of those.
     func replies(among following: [ChatMessage]) -> [ChatMessage] {
-        let rest = following.drop { $0.speaker == speaker }
-        let replies = rest.prefix { $0.speaker != speaker }.prefix(Self.runMax)
-        guard let last = replies.last, ConversationTurns.containsQuestion(last.memory) else { return Array(replies) }
-        return Array(replies) + rest.dropFirst(replies.count).prefix { $0.speaker == speaker }.prefix(Self.runMax)
+        let own = Array(following.prefix { $0.speaker == speaker })
+        let replies = following.dropFirst(own.count).prefix { $0.speaker != speaker }.prefix(Self.runMax)
+        guard let last = replies.last else { return [] }
+        guard ConversationTurns.containsQuestion(last.memory) else { return own + replies }
+        let answer = following.dropFirst(own.count + replies.count).prefix { $0.speaker == speaker }
+        return own + replies + answer.prefix(Self.runMax)
     }
 }
 

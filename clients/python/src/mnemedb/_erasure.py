@@ -85,7 +85,7 @@ class _Eraser:
                 await self._start(shard, "/api/v2/erase", prefix=prefix, labels=True, more=number < len(prefixes))
                 self._erased_spaces.add(tuple(prefix))
             except PermissionDenied as error:
-                if error.status != 403 or "/".join(prefix) == self._namespace and len(prefix) > 1:
+                if error.status != 403 or ("/".join(prefix) == self._namespace and len(prefix) > 1):
                     raise
                 if prefix in stated:
                     self._denied_spaces.add(tuple(prefix))

@@ -12,8 +12,8 @@ from typing import Any, Literal
 
 from ._arguments import OMITTED, checked
 from ._erasure import NamespaceErasure, erase_subtree
-from ._errors import Error, InvalidRequest, NotFound, OutcomeUnknown, reporting
-from ._messages import read_message, time_of
+from ._errors import Error, InvalidRequest, NotFound, OutcomeUnknown, refusal, reporting
+from ._messages import read_messages
 from ._session import Reply, Session, several_writes
 from ._users import utc_offset_minutes
 from ._values import (
@@ -315,32 +315,38 @@ class Memories:
         A message's `created_at` or `timestamp` becomes the date of its memory, unless `ttl_secs` is given.
         System messages, tool calls and reasoning are left out, and `skipped` lists the items that have nothing else.
         After an error the earlier items stay stored, and its `completed` has their results. Repeating the call doubles
-        none, and stores no text again that has been corrected.
+        none, and stores no text again that has been corrected. `ApprovalPending` is raised after all items were sent.
         """
         shared = given(
             namespace=namespace, tags=text_list(tags) or None, ttl_secs=whole(ttl_secs),
             related=None if related else False, unless_corrected=True,
         )  # fmt: skip
         results = RememberedList()
-        results.skipped = []
+        messages = read_messages(items)
+        results.skipped = [number for number, message in enumerate(messages) if message is None]
         bodies = []
-        for number, item in enumerate(items):
-            if message := read_message(item, number):
-                text, speaker = message
-                details = _without_author({**speaker, **(metadata or {})})
-                said_at = time_of(item, number) if ttl_secs is None else None
-                bodies.append(_fields(content=text, metadata=details, created_at=said_at, **shared))
-            else:
-                results.skipped.append(number)
+        for text, speaker, time in filter(None, messages):
+            details = _without_author({**speaker, **(metadata or {})})
+            said_at = time if ttl_secs is None else None
+            bodies.append(_fields(content=text, metadata=details, created_at=said_at, **shared))
         _warn_if_dropped(await self._other_author(metadata), {})
+        pending: list[dict[str, Any]] = []
         with reporting(results, f"of {len(bodies)} texts"), several_writes(idempotency_key) as keys:
             key = next(keys)
-            while batch := _first_batch(bodies[len(results) : len(results) + _BATCH_ITEMS_MAX]):
-                request = {"items": batch, "offset": len(results)}
-                for fields in (await self._session.write("POST", "/api/v2/remember/many", request, key)).body["results"]:
+            while (offset := len(results) + len(pending)) < len(bodies):
+                request = {"items": _first_batch(bodies[offset : offset + _BATCH_ITEMS_MAX]), "offset": offset}
+                reply = await self._session.write("POST", "/api/v2/remember/many", request, key)
+                for fields in reply.body["results"]:
+                    if "pending_id" in fields:
+                        pending.append(fields)
+                        continue
                     results.append(_remembered(fields))
                     if "warning" in fields:
                         logging.getLogger("mnemedb").warning("%s", fields["warning"])
+        if pending:
+            error = refusal(202, {**pending[0], "pending_ids": [fields["pending_id"] for fields in pending]})
+            error.completed = results
+            raise error
         return results
 
     @checked

@@ -2,13 +2,14 @@
 
 import logging
 import re
-from collections.abc import Mapping
-from datetime import date, datetime, timezone
-from typing import Any
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from datetime import date, datetime, timedelta, timezone
+from typing import Any, NamedTuple
 
 from ._arguments import WrongType
 from ._errors import InvalidRequest
-from ._values import given, time_text, well_formed
+from ._values import given, parse_time, time_text, well_formed
 
 # The node's rules for a text. A tool's result that breaks them is skipped. The node refuses any other text in its turn.
 _TEXT_BYTES_MAX = 65_536
@@ -26,10 +27,17 @@ _NOT_SPEECH = re.compile(
     r"|compaction|item_reference|step-start|cache-point|(system|retry)-prompt"
 )
 _TOOL_FIELDS = ("thought", "function_call", "function_response", "functionCall", "functionResponse")
-# Both are in the year 5138.
+# A smaller number is a position in a recording. A larger one counts milliseconds.
+_SECONDS_MIN = 1e8
 _SECONDS_MAX = 1e11
-_MILLISECONDS_MAX = 1e14
+_CLOCK_SKEW_MAX = timedelta(minutes=1)
 _TEXT_KINDS = ("text", "text-content", "user-prompt")
+
+
+class Message(NamedTuple):
+    text: str
+    metadata: dict[str, Any]
+    time: str | None
 
 
 def _value(item: Any, name: str) -> Any:
@@ -68,7 +76,7 @@ def _check(text: str, number: int) -> None:
         raise InvalidRequest(f"item {number} contains the control character U+{ord(control[0]):04X}", 400)
 
 
-def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
+def _read(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
     """Returns the text and the metadata of an item of `remember_many`, or None if it is to be skipped."""
     if isinstance(item, str) and item.strip():
         return item, {}
@@ -100,11 +108,51 @@ def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
     return (text, given(role=role, name=well_formed(name) if isinstance(name, str) else name)) if text.strip() else None
 
 
-def time_of(item: Any, number: int) -> str | None:
-    """Returns when a message was sent, if it says so. A number counts seconds or milliseconds since 1970."""
-    time = _field(item, "created_at", "createdAt", "timestamp")
-    if isinstance(time, int | float) and not isinstance(time, bool) and 0 <= time < _MILLISECONDS_MAX:
-        time = datetime.fromtimestamp(time / 1000 if time > _SECONDS_MAX else time, timezone.utc)
-    if not isinstance(time, date | str | None):
-        raise WrongType(f"the time of item {number} must be a date, RFC 3339, or seconds since 1970", 400)
-    return time_text(time)
+def _stated_time(item: Any) -> Any:
+    """A request of Pydantic AI may have its time only in its parts."""
+    parts = _value(item, "parts")
+    holders = [item, *(parts if isinstance(parts, list | tuple) else [])]
+    times = (_field(holder, "created_at", "createdAt", "timestamp") for holder in holders)
+    return next((time for time in times if time is not None), None)
+
+
+def _past_time(time: Any) -> str | None:
+    """Returns a date, RFC 3339, or seconds or milliseconds since 1970 for a request. Returns None for anything else."""
+    try:
+        if re.fullmatch(r"\d+(\.\d*)?", str(time)):
+            seconds = float(time) / (1000 if float(time) > _SECONDS_MAX else 1)
+            time = datetime.fromtimestamp(seconds, timezone.utc) if seconds >= _SECONDS_MIN else None
+        elif isinstance(time, str):
+            time = parse_time(time)
+        text = time_text(time) if isinstance(time, date) else None
+    except (ValueError, OverflowError, OSError):
+        return None
+    return text if text and parse_time(text) < datetime.now(timezone.utc) + _CLOCK_SKEW_MAX else None
+
+
+def read_messages(items: Iterable[object]) -> list[Message | None]:
+    """Returns a message for each item of `remember_many`, or None for one that is to be skipped."""
+    messages: list[Message | None] = []
+    counts: Counter[tuple[str, str, str | None]] = Counter()
+    undated = []
+    for number, item in enumerate(items):
+        said = _read(item, number)
+        if said is None:
+            messages.append(None)
+            continue
+        text, metadata = said
+        stated = _stated_time(item)
+        time = _past_time(stated)
+        if stated is not None and time is None:
+            undated.append(number)
+        # A second "no" answers another question, so it must be another memory.
+        identity = (text.strip().casefold().rstrip(".!"), repr(metadata), time)
+        counts[identity] += 1
+        if "role" in metadata and counts[identity] > 1:
+            metadata["message"] = number
+        messages.append(Message(text, metadata, time))
+    if undated:
+        logging.getLogger("mnemedb").warning(
+            "the time of item %d is not a past date, so %d items are dated now", undated[0], len(undated)
+        )
+    return messages

@@ -1,5 +1,6 @@
 """What an application needs for each of its users: a namespace, the text for a prompt, an export and an erasure."""
 
+import logging
 import re
 import unicodedata
 from collections.abc import Mapping
@@ -36,6 +37,12 @@ def utc_offset_minutes(timezone: tzinfo | None) -> int | None:
     return int(offset.total_seconds() / 60) if offset else None
 
 
+def _logging_warning(body: Mapping[str, Any]) -> Mapping[str, Any]:
+    if body.get("warning"):
+        logging.getLogger("mnemedb").warning("%s", body["warning"])
+    return body
+
+
 class Users:
     """The methods of `AsyncClient` that concern a user of an application."""
 
@@ -60,7 +67,7 @@ class Users:
             query=well_formed(query), namespace=namespace, filter=None if filter is OMITTED else filter,
             budget_tokens=budget_tokens, utc_offset_minutes=utc_offset_minutes(timezone),
         )  # fmt: skip
-        return str((await self._session.read("/api/v2/context", body)).body["text"])
+        return str(_logging_warning((await self._session.read("/api/v2/context", body)).body)["text"])
 
     @checked
     async def erase_user(self, user_id: UserID, *, wait_secs: float = 2) -> NamespaceErasure:
@@ -69,9 +76,10 @@ class Users:
 
     @checked
     async def export_user(self, user_id: UserID) -> dict[str, Any]:
-        """Returns what `erase_user` would erase, without history, as JSON values that `mneme import` accepts.
+        """Returns what `erase_user` would erase, without history, as JSON values.
 
-        The adapters' records outside her namespace are in `adapter_records`. `not_exported` names similar places.
+        `mneme import` restores her namespace from it, but not `adapter_records`, which are the adapters' records
+        elsewhere. `not_exported` names similar places.
         """
         namespace = user_namespace(user_id)
         export = dict((await self._session.read("/api/v2/export", namespace=namespace)).body)
@@ -79,8 +87,9 @@ class Users:
         similar: set[str] = set()
         shards = (await self._session.read("/api/v2/shards")).body["shards"]
         for shard in [row["name"] for row in shards] or [None]:
-            call = Call("GET", "/api/v2/export/similar", query={"namespace": namespace}, headers=given(**{SHARD: shard}))
-            places = (await self._session.send(call)).body
+            headers = given(**{SHARD: shard})
+            call = Call("GET", "/api/v2/export/similar", query={"namespace": namespace}, headers=headers)
+            places = _logging_warning((await self._session.send(call)).body)
             own.update(map(tuple, places["user_spaces"]))
             similar.update(places["namespaces"], places["spaces"], (scope["root"] for scope in places["scopes"]))
         export["adapter_records"] = [

@@ -5,6 +5,8 @@ final class FactFinder {
     typealias Neighbour = (fact: Fact, similarity: Double)
 
     private static let neighboursMax = 12
+    /// The rows that are searched if most of the nearest ones are no facts.
+    private static let widerSearchMax = 48
 
     let reader: StoreReader
     let query: RecallQuery
@@ -80,8 +82,13 @@ final class FactFinder {
     func facts(near vector: [Float], besides own: Fact) throws(StoreError) -> [Neighbour] {
         guard let filter = filter(forNamespaceOf: own) else { return [] }
         var found: [Neighbour] = []
-        for near in try view.nearest(vector, count: Self.neighboursMax, filter) {
-            if let other = try fact(near.row) { found.append((other, Double(near.cosine))) }
+        for count in [Self.neighboursMax, Self.widerSearchMax] {
+            let nearest = try view.nearest(vector, count: count, filter)
+            found = []
+            for near in nearest where found.count < Self.neighboursMax {
+                if let other = try fact(near.row) { found.append((other, Double(near.cosine))) }
+            }
+            if nearest.count < count || 2 * found.count >= Self.neighboursMax { break }
         }
         return ranked(found, besides: own)
     }

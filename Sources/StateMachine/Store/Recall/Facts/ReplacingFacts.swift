@@ -53,12 +53,14 @@ struct ReplacingFacts {
             // One other candidate is judged for the second place.
             guard isNearest || (best == nil && chain.count == 1) else { continue }
             let laterMemory = try finder.reader.memory(row: later.row)
-            guard !FactDetails(laterMemory).contradicts(FactDetails(earlierMemory)) else { continue }
+            let subjects = Subjects(laterMemory, earlierMemory)
+            guard subjects != .different else { continue }
             var logit = earlier.verdict(on: later) {
                 judge.logit(of: laterMemory.content, replacing: earlierMemory.content)
             }
             let mayLead =
-                isNearest && (later.statesChange(beside: earlier) || !isNearCopy(laterMemory, of: earlierMemory))
+                isNearest && subjects == .same
+                && (later.statesChange(beside: earlier) || !isNearCopy(laterMemory, of: earlierMemory))
             if !mayLead { logit = min(logit, Self.replacingLogitMin) }
             if logit > best?.logit ?? -.infinity { best = (later, logit) }
         }
@@ -102,7 +104,26 @@ struct ReplacingFacts {
     /// A corrected text is replaced already, and a fact with other details may be about another user.
     private func mayBeReplaced(_ earlier: Fact, by later: Fact) throws(StoreError) -> Bool {
         guard try finder.correction(of: earlier) == nil else { return false }
-        let details = try FactDetails(finder.reader.memory(row: earlier.row))
-        return try !details.contradicts(FactDetails(finder.reader.memory(row: later.row)))
+        return try Subjects(finder.reader.memory(row: later.row), finder.reader.memory(row: earlier.row)) != .different
+    }
+}
+
+/// Whether two memories are facts about the same user or thing, as far as their metadata says.
+private enum Subjects {
+    case same
+    /// Only one of them has some member, or they are chat messages, which may be wishes or questions.
+    case unknown
+    case different
+
+    init(_ one: Memory, _ other: Memory) {
+        let first = FactDetails(one).metadata
+        let second = FactDetails(other).metadata
+        let keys = (first.members + second.members).map(\.key).filter { !MetadataKey.namesOrigin($0) }
+        let shared = keys.filter { first[$0] != nil && second[$0] != nil }
+        if shared.contains(where: { first[$0] != second[$0] }) {
+            self = .different
+        } else {
+            self = shared.count < keys.count || keys.contains(MetadataKey.role) ? .unknown : .same
+        }
     }
 }
