@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from processes import ROOT, Cluster, Sandbox  # noqa: E402
 
 IMPORTING = (ROOT / "docs/guide/importing.md").read_text()
-UPGRADING = (ROOT / "docs/operations/upgrading.md").read_text()
+UPGRADING = (ROOT / "CHANGELOG.md").read_text()
 HISTORY = (ROOT / "docs/guide/history.md").read_text()
 NAMESPACES = {
     "ann": "users/ann",
