@@ -103,6 +103,15 @@ struct ChangedFactTests {
         }
     }
 
+    @Test func `a similar later fact follows the best hit, whatever the judge says`() async throws {
+        try await Store.run { store in
+            let similar = "we deploy on Fridays instead"
+            await store.remember("on Tuesdays we deploy the shop and its database", Self.old, similar)
+            expectSame(await store.recall(Self.query, "'later_facts':false").last, similar)
+            expectSame(await store.recall().prefix(2), [Self.old, similar])
+        }
+    }
+
     @Test(arguments: [
         ("port of eu-west-1", "eu-west-1 now listens on port 80", "eu-west-2 now listens on port 81"),
         (
@@ -114,7 +123,7 @@ struct ChangedFactTests {
         try await Store.run { store in
             await store.remember(asked, other)
             expectSame(await store.recall(query), [asked, other])
-            expectSame(store.judged, [other])
+            expectSame(store.judged, [])
         }
     }
 

@@ -23,10 +23,14 @@ extension StoreReader {
             }
             var leading: [Fact] = []
             var following: [Fact] = []
-            if let judge, position < judgedCount {
+            if let judge, position < judgedCount,
                 let found = try ReplacingFacts(finder: finder, judge: judge).find(for: fact)
+            {
                 leading = found.replacing
                 following = found.possible.map { [$0] } ?? []
+                if query.wantsLaterFacts == nil, leading.isEmpty {
+                    following += try similar.following(fact).prefix(1)
+                }
             }
             if query.wantsLaterFacts == true {
                 leading += try similar.restatements(correctedBy: fact, hit.memory)
@@ -55,11 +59,11 @@ extension StoreReader {
 extension RecallQuery {
     private static let judgedHitsMax = 3
 
-    /// The number of best hits whose later facts the judge reads.
+    /// The number of best hits whose later facts the judge reads. A prompt may have several subjects.
     public var judgedHitCount: Int {
         guard wantsLaterFacts != false, isMemoryText != true else { return 0 }
         if wantsLaterFacts == nil, ranking != .default { return 0 }
-        return wantsLaterFacts == true || mayBeReordered == true ? Self.judgedHitsMax : 1
+        return isPrompt == true || mayBeReordered == true ? Self.judgedHitsMax : 1
     }
 }
 

@@ -12,7 +12,7 @@ struct ReplacingFacts {
     struct Found {
         /// The current fact first, then those that it has replaced in turn.
         var replacing: [Fact] = []
-        /// A fact that may replace the current one, although the judge is unsure.
+        /// A fact that may replace the current one, although the judge is unsure or cannot tell.
         var possible: Fact?
     }
 
@@ -28,46 +28,47 @@ struct ReplacingFacts {
     let finder: FactFinder
     let judge: any FactJudging
 
-    func find(for hit: Fact) throws(StoreError) -> Found {
+    /// Returns nil if the judge does not apply to the hit.
+    func find(for hit: Fact) throws(StoreError) -> Found? {
+        guard hit.isEnglish, try !finder.isTurn(hit) else { return nil }
         var found = Found()
-        guard hit.isEnglish, try !finder.isTurn(hit) else { return found }
         var chain = [hit]
-        while chain.count <= Self.roundsMax, let best = try likeliestChange(of: chain) {
-            guard best.logit > Self.replacingLogitMin else {
-                if best.logit > Self.possibleLogitMin { found.possible = best.fact }
+        while chain.count <= Self.roundsMax, let change = try change(of: chain) {
+            guard change.isSure else {
+                found.possible = change.fact
                 break
             }
-            chain.append(best.fact)
+            chain.append(change.fact)
         }
         found.replacing = chain.dropFirst().reversed()
         return found
     }
 
     /// - Parameter chain: The hit, and the facts that have replaced it so far. The last one is judged.
-    private func likeliestChange(of chain: [Fact]) throws(StoreError) -> (fact: Fact, logit: Float)? {
+    private func change(of chain: [Fact]) throws(StoreError) -> (fact: Fact, isSure: Bool)? {
         guard let earlier = chain.last else { return nil }
         let earlierMemory = try finder.reader.memory(row: earlier.row)
-        var best: (fact: Fact, logit: Float)?
+        var possible: Fact?
+        var unjudged: Fact?
         for later in try candidates(after: earlier) {
-            let isNearest = try isNearestToChain(later, chain)
-            // One other candidate is judged for the second place.
-            guard isNearest || (best == nil && chain.count == 1) else { continue }
             let laterMemory = try finder.reader.memory(row: later.row)
             let subjects = Subjects(laterMemory, earlierMemory)
-            guard subjects != .different else { continue }
-            var logit = earlier.verdict(on: later) {
+            guard subjects != .different, try isNearestToChain(later, chain) else { continue }
+            guard subjects == .same, later.statesChange(beside: earlier) || !isNearCopy(laterMemory, of: earlierMemory)
+            else {
+                unjudged = unjudged ?? later
+                continue
+            }
+            let logit = earlier.verdict(on: later) {
                 judge.logit(of: laterMemory.content, replacing: earlierMemory.content)
             }
-            let mayLead =
-                isNearest && subjects == .same
-                && (later.statesChange(beside: earlier) || !isNearCopy(laterMemory, of: earlierMemory))
-            if !mayLead { logit = min(logit, Self.replacingLogitMin) }
-            if logit > best?.logit ?? -.infinity { best = (later, logit) }
+            if logit > Self.replacingLogitMin { return (later, true) }
+            if logit > Self.possibleLogitMin { possible = possible ?? later }
         }
-        return best
+        return (possible ?? unjudged).map { ($0, false) }
     }
 
-    /// The judge takes many near copies for changes, so it counts as unsure of them.
+    /// The judge takes many near copies for changes, so it does not read them.
     private func isNearCopy(_ later: Memory, of earlier: Memory) -> Bool {
         Wording(later.content).isAboutOtherThing(than: Wording(earlier.content), asked: Wording(finder.query.context))
     }
