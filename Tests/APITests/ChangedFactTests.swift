@@ -106,7 +106,7 @@ struct ChangedFactTests {
     @Test func `a similar later fact follows the best hit, whatever the judge says`() async throws {
         try await Store.run { store in
             let similar = "we deploy on Fridays instead"
-            await store.remember("on Tuesdays we deploy the shop and its database", Self.old, similar)
+            await store.remember("on Tuesdays we deploy too", Self.old, similar)
             expectSame(await store.recall(Self.query, "'later_facts':false").last, similar)
             expectSame(await store.recall().prefix(2), [Self.old, similar])
         }

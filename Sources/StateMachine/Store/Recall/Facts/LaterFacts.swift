@@ -24,7 +24,7 @@ extension StoreReader {
             var leading: [Fact] = []
             var following: [Fact] = []
             if let judge, position < judgedCount,
-                let found = try ReplacingFacts(finder: finder, judge: judge).find(for: fact)
+                let found = try ReplacingFacts(finder: finder, judge: judge).find(for: fact, hit.memory)
             {
                 leading = found.replacing
                 following = found.possible.map { [$0] } ?? []

@@ -28,9 +28,9 @@ struct ReplacingFacts {
     let finder: FactFinder
     let judge: any FactJudging
 
-    /// Returns nil if the judge does not apply to the hit.
-    func find(for hit: Fact) throws(StoreError) -> Found? {
-        guard hit.isEnglish, try !finder.isTurn(hit) else { return nil }
+    /// Returns nil if the judge does not apply to the hit. A chat's message may be a wish or a question.
+    func find(for hit: Fact, _ memory: Memory) throws(StoreError) -> Found? {
+        guard hit.isEnglish, memory.metadataObject[MetadataKey.role] == nil, try !finder.isTurn(hit) else { return nil }
         var found = Found()
         var chain = [hit]
         while chain.count <= Self.roundsMax, let change = try change(of: chain) {
@@ -112,7 +112,7 @@ struct ReplacingFacts {
 /// Whether two memories are facts about the same user or thing, as far as their metadata says.
 private enum Subjects {
     case same
-    /// Only one of them has some member, or they are chat messages, which may be wishes or questions.
+    /// Only one of them has some member.
     case unknown
     case different
 
@@ -124,7 +124,7 @@ private enum Subjects {
         if shared.contains(where: { first[$0] != second[$0] }) {
             self = .different
         } else {
-            self = shared.count < keys.count || keys.contains(MetadataKey.role) ? .unknown : .same
+            self = shared.count < keys.count ? .unknown : .same
         }
     }
 }
