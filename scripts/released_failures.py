@@ -70,6 +70,7 @@ DIFFERENCES: dict[str, list[str]] = {
         r".*migrating\.md: mneme import export\.json.*: (output|requests)",
     ],
     "`mneme pending list` showed the old text of a requested change": [r".*policies\.md: mneme pending list.*: output"],
+    "On a terminal, `mneme pending list` shows short ids": [r".*bob, policies\.md: curl .*/pending/.*/approve .*"],
     "`mneme erase --list` and `--repeat` repeat erasures after a restore": [
         r".*history\.md: mneme erase --(list|repeat) .*",
     ],

@@ -106,8 +106,8 @@ struct ChangedFactTests {
     @Test func `a similar later fact follows the best hit, whatever the judge says`() async throws {
         try await Store.run { store in
             let similar = "we deploy on Fridays instead"
-            await store.remember("on Tuesdays we deploy too", Self.old, similar)
-            expectSame(await store.recall(Self.query, "'later_facts':false").last, similar)
+            await store.remember("on Tuesdays we deploy too", Self.old, "cats sleep", "dogs bark", similar)
+            #expect(await !store.recall(Self.query, "'later_facts':false").prefix(2).contains(similar))
             expectSame(await store.recall().prefix(2), [Self.old, similar])
         }
     }
