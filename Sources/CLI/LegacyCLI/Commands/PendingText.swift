@@ -15,7 +15,8 @@ enum PendingText {
             + "action=\(row.string("action_type")) by=\(row.string("requested_by")) (\(row.string("requested_at")))"
     }
 
-    /// The title of the memory and the text that would replace its own, with a warning if a store or a copy would overwrite another one.
+    /// The title of the memory and the text that would replace its own, with a warning if a store or a copy would
+    /// overwrite another one.
     static func subject(of row: JSONValue) -> String {
         let replaced = row["replaces"] ?? .null
         let payload = row["payload"] ?? [:]

@@ -19,8 +19,8 @@ struct EraseSubcommand: AsyncParsableCommand {
             mneme erase --list > erasures.jsonl
 
             The memory may be live, archived or deleted. Its copies go too, if they still have its text. Erasing needs \
-            admin in its namespace, overrides policies and cannot be undone. Earlier backups and exports keep the text. The nodes \
-            continue if this command is interrupted, but one with --namespace must be repeated.
+            admin in its namespace, overrides policies and cannot be undone. Earlier backups and exports keep the \
+            text. The nodes continue if this command is interrupted, but one with --namespace must be repeated.
             """)
 
     @Argument(help: ArgumentHelp("Ids of the memories, or unique prefixes.", valueName: "id"))

@@ -125,7 +125,8 @@ extension StoreReader {
 
     /// Returns LangGraph's threads with a checkpoint whose `user_id` spells the root or its last part.
     ///
-    /// Only below the default root is a space known to be a thread. Elsewhere any writer could make its parent look like one.
+    /// Only below the default root is a space known to be a thread. Elsewhere any writer could make its parent
+    /// look like one.
     /// - Returns: also whether every checkpoint of the thread has exactly the user of `users/ID`.
     public func threads(resembling root: String) throws(StoreError) -> [(space: RecordSpace, isOnlyHers: Bool)] {
         let start = Array(#"{"user_id":"#.utf8)
