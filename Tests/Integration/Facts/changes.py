@@ -19,7 +19,8 @@ CHANGES = [
 STILL_TRUE = [
     ("am I allergic to peanuts", "I am allergic to peanuts.", "I am no longer allergic to cats."),
     ("what is the default branch", "The default branch is master.", "The default branch is now protected."),
-    ("which port does billing use", "The billing service listens on port 80.", "The billing service now logs requests."),
+    ("which port does billing use", "The billing service listens on port 80.",
+     "The billing service now logs requests."),
     ("which Postgres does staging run", "Staging runs Postgres 15.", "Upgraded production from Postgres 15 to 16."),
     ("where are sessions stored", "Sessions are stored in Redis.", "Sessions are deleted on logout."),
     ("wann liefern wir aus", "Wir liefern die Software am Dienstag aus.", "Wir testen die Software jetzt am Freitag."),
@@ -78,7 +79,8 @@ class Models(unittest.TestCase):
     def test_a_text_of_60_kb_is_found_by_meaning_at_each_of_40_places(self):
         self.start()
         filler = "The committee read the minutes and went on to the next item. " * 20
-        parts = [filler + f"The {animal} is a remarkable animal, and every {animal} eats a lot. " * 5 for animal in ANIMALS]
+        parts = [filler + f"The {animal} is a remarkable animal, and every {animal} eats a lot. " * 5
+                 for animal in ANIMALS]
         self.assertGreater(len("".join(parts)), 60_000)
         self.node.store("Minutes", "".join(parts))
         until("all vectors", lambda: self.node.call("GET", "/cluster/v1/status")["vectors"]["passages"] > 90, 300)

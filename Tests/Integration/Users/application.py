@@ -48,7 +48,8 @@ class ThreeNodes(unittest.TestCase):
         return self.cluster.run("keys", "create", f"--agent={agent}", f"--may={role}", f"--in={pattern}").split()[0]
 
     def client(self, agent, role, pattern):
-        return self.enterContext(mnemedb.connect(self.cluster.endpoints, key=self.key(agent, role, pattern), timeout=120))
+        key = self.key(agent, role, pattern)
+        return self.enterContext(mnemedb.connect(self.cluster.endpoints, key=key, timeout=120))
 
     def files_with(self, text):
         files = (path for node in self.cluster.nodes for path in Path(node.data).rglob("*") if path.is_file())

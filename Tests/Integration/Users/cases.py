@@ -78,7 +78,8 @@ class Context(Store):
         self.assertEqual(self.db.count(), 6)
 
     def test_a_question_gets_no_answer_that_was_given_to_another(self):
-        stored = self.db.remember_many(chat("Do you have diabetes?", ">No", "A callback?", ">Yes"), namespace="users/ann")
+        turns = chat("Do you have diabetes?", ">No", "A callback?", ">Yes")
+        stored = self.db.remember_many(turns, namespace="users/ann")
         self.db.forget(stored[1].id)
         self.assertEqual(self.lines("diabetes")[1:], ["assistant: A callback?", "user: Yes"])
         for ticket, turn in (1, "Shall I close your account?"), (2, ">Yes, go ahead"), (1, ">Never"):
@@ -149,7 +150,8 @@ class Batches(Store):
 
 class Namespaces(Store):
     def test_each_id_has_a_valid_namespace_of_its_own(self):
-        ids = ["ann", "Ann", "a/b", "a%2Fb", "a b", ".", "..", "*", "**", "caf\u00e9", "cafe\u0301", "a\\b", "auth0|42", 7]
+        ids = ["ann", "Ann", "a/b", "a%2Fb", "a b", ".", "..", "*", "**", "caf\u00e9", "cafe\u0301"]
+        ids += ["a\\b", "auth0|42", 7]
         for id in ids:
             self.db.remember(f"of {id!r}", namespace=mnemedb.user_namespace(id))
         for id in ids:
@@ -175,7 +177,8 @@ class Review(Store):
         self.request_change()
         self.assertRegex(self.sandbox.run("pending", "list"), r"refund of 5000 euros")
         screen, terminal = pty.openpty()
-        subprocess.run([self.sandbox.mneme, "pending", "list"], env=self.sandbox.environment, stdout=terminal, check=True)
+        command = [self.sandbox.mneme, "pending", "list"]
+        subprocess.run(command, env=self.sandbox.environment, stdout=terminal, check=True)
         self.assertRegex(os.read(screen, 4096).decode(), r"\n[0-9a-f]{8} .*users/ann .*Wants a refund of")
 
     def test_a_lead_decides_in_python(self):
@@ -195,7 +198,8 @@ class Review(Store):
         file = self.sandbox.home / "export.json"
         file.write_text(self.sandbox.run("export"))
         self.use(Node(self.sandbox))
-        _, report = self.send(self.key("app", "write", "**"), "POST", "/api/v1/import", {**json.loads(file.read_text()), "pending": []})
+        export = {**json.loads(file.read_text()), "pending": []}
+        _, report = self.send(self.key("app", "write", "**"), "POST", "/api/v1/import", export)
         self.assertRegex("".join(report["errors"]), r"subtree rule users/\*\*: its policy was not set")
         self.sandbox.run("import", str(file))
         self.assertRaises(mnemedb.ApprovalPending, self.db.remember, "new", namespace="users/bob")
@@ -212,12 +216,14 @@ class Erasure(Store):
             self.db.records.put(["users", user, "threads"], "k", user)
 
     def left(self):
-        return sorted(memory.namespace for memory in self.db.list()), sorted(it.value for it in self.db.records.find(prefix=["users"]))
+        records = self.db.records.find(prefix=["users"])
+        return sorted(memory.namespace for memory in self.db.list()), sorted(it.value for it in records)
 
     def test_admin_in_her_subtree_erases_her_and_learns_of_nobody_else(self):
         self.fill()
         result = self.client("officer", "admin", "users/ann/**").erase_user("ann", wait_secs=60)
-        self.assertEqual((result.ids, result.records, result.complete, result.warning), ([self.ids["ann"]], 1, True, None))
+        self.assertEqual((result.ids, result.records), ([self.ids["ann"]], 1))
+        self.assertEqual((result.complete, result.warning), (True, None))
         self.assertEqual(self.left(), (["users/Ann", "users/anna"], ["Ann", "anna"]))
         self.sandbox.environment["MNEME_API_KEY"] = self.key("officer", "admin", "users/**")
         self.sandbox.run("erase", "--namespace=users/anna", "--yes")
@@ -231,7 +237,7 @@ class Erasure(Store):
 
     def test_a_memory_that_moved_beyond_the_key_is_named(self):
         self.fill()
-        self.send(self.sandbox.environment["MNEME_API_KEY"], "PUT", f"/api/v1/memories/{self.ids['ann']}", {"namespace": "team"})
+        self.sandbox.run("update", self.ids["ann"], "-n", "team")
         result = self.client("officer", "admin", "users/**").erase_user("ann", wait_secs=60)
         self.assertEqual((result.ids, result.moved), ([], [self.ids["ann"]]))
 
@@ -254,8 +260,10 @@ class Erasure(Store):
         for role, pattern in ("write", "**"), ("admin", "users/ann/**"), ("admin", "users/anna"), ("admin", "users"):
             key = self.key("officer", role, pattern)
             requests = [
-                ("POST", "/api/v2/erase", {"prefix": ["users", "anna"]}), ("POST", "/api/v2/erase", {"prefix": ["users"]}),
-                ("GET", "/api/v2/erasable?namespace=users/anna"), ("POST", f"/api/v2/memories/{self.ids['Ann']}/erase", {}),
+                ("POST", "/api/v2/erase", {"prefix": ["users", "anna"]}),
+                ("POST", "/api/v2/erase", {"prefix": ["users"]}),
+                ("GET", "/api/v2/erasable?namespace=users/anna"),
+                ("POST", f"/api/v2/memories/{self.ids['Ann']}/erase", {}),
                 ("GET", f"/api/v2/erasures/{other}"), ("GET", "/api/v2/erasures"), ("GET", "/api/v2/erased"),
             ]
             for each in requests:
