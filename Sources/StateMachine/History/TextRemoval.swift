@@ -36,6 +36,7 @@ extension PendingRow {
             update.content = update.content.map { _ in Self.removedText }
             update.tags = update.tags.map { _ in [] }
             update.metadata = update.metadata.map { _ in metadata.text }
+            if options.intent?.derivedTitle != nil { options.intent?.derivedTitle = Self.removedText }
             object["signature"] = nil
             command.action = .update(update)
         case .delete, .promote: break

@@ -193,6 +193,13 @@ class Review(Store):
             lead.reject(asked.id)
         self.assertEqual((lead.pending(), self.lines("refund")), ([], ["Wants a refund of 5000 euros"]))
 
+    def test_an_erasure_removes_the_text_of_a_requested_update(self):
+        id = self.db.remember("Wants a refund", namespace="users/ann").id
+        self.sandbox.run("subtrees", "set", "users/**", "--policy", POLICY)
+        self.assertRaises(mnemedb.ApprovalPending, self.db.update, id, content="Her PIN is zq4711")
+        self.assertTrue(self.db.erase_user("ann", wait_secs=60).complete)
+        self.assertEqual(subprocess.run(["grep", "-rl", "zq4711", self.node.data]).returncode, 1)
+
     def test_a_moved_store_still_reviews_writes(self):
         self.request_change()
         file = self.sandbox.home / "export.json"
