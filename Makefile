@@ -30,7 +30,7 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev libzstd-dev
 # The files of a language that `make lint` checks.
 checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found no $(1) files))
 # Python that imports packages of the virtual environment, and Python tests without type annotations.
-WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/% examples/%
+WITH_PACKAGES := bench/mneme/growth Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/% examples/%
 UNTYPED := Tests/Integration/Runners/% Tests/Integration/Manual/% Tests/Integration/Comparison/% \
     Tests/Integration/CommandLine/members.py Tests/Integration/Defaults/% Tests/Integration/Facts/% \
     Tests/Integration/Users/%

@@ -9,6 +9,7 @@ import asyncio
 import base64
 import copy
 import json
+import math
 import os
 import random
 import re
@@ -23,6 +24,7 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field
+from itertools import islice
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -311,6 +313,7 @@ class Round:
     stores: list[float] = field(default_factory=list)
     # The place of the wanted memory in the results of each recall that found it, from 0.
     places: list[int] = field(default_factory=list)
+    warm_up: "Round | None" = None
 
     @property
     def requests(self) -> int:
@@ -379,14 +382,18 @@ async def time_recall(system: System, server: int, memory: Memory, question: str
     return seconds
 
 
-async def measure(system: System, memories: list[Memory], count: int, seconds: float, seed: int) -> Round:
+async def measure(
+    system: System, memories: list[Memory], count: int, seconds: float, seed: int, like: Round | None = None
+) -> Round:
+    """Sends requests for some seconds, or else the same ones as in the round `like`.
+
+    A recall's later cost depends on the access counts, so every system must have served the same requests.
+    """
     clients = [await system.connect(number) for number in range(count)]
 
-    async def work(number: int, result: Round, end: float) -> None:
-        for memory, question in requests(system.row, memories, f"{seed} {number} {result is warm_up}"):
-            began = time.perf_counter()
-            if began > end:
-                return
+    async def work(number: int, waiting: Iterator[tuple[Memory, str | None]], result: Round, end: float) -> None:
+        while (began := time.perf_counter()) < end and (taken := next(waiting, None)):
+            memory, question = taken
             if question is None:
                 await clients[number].store(memory)
                 result.stores.append(time.perf_counter() - began)
@@ -395,11 +402,15 @@ async def measure(system: System, memories: list[Memory], count: int, seconds: f
                 result.recalls.append(time.perf_counter() - began)
                 result.places += [titles.index(memory[1])] if memory[1] in titles else []
 
-    warm_up, measured = Round(), Round()
-    for result, duration in (warm_up, 1.0), (measured, seconds):
+    warm_up = Round()
+    measured = Round(warm_up=warm_up)
+    for result, duration, earlier in (warm_up, 1.0, like and like.warm_up), (measured, seconds, like):
+        sequence = requests(system.row, memories, f"{seed} {count} {result is warm_up}")
+        waiting = islice(sequence, earlier.requests if earlier else None)
         used = {server: processor_seconds([server]) for server in system.processes}
         began = time.perf_counter()
-        await asyncio.gather(*(work(number, result, began + duration) for number in range(count)))
+        end = math.inf if earlier else began + duration
+        await asyncio.gather(*(work(number, waiting, result, end) for number in range(count)))
         await system.settle()
         result.seconds = time.perf_counter() - began
         result.server_seconds = [processor_seconds([server]) - used[server] for server in used]
@@ -415,6 +426,9 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
 
     def cpu(count: int, name: str) -> list[float]:
         return [sum(result.server_seconds) / result.requests for result in results[count, name]]
+
+    def busiest_cpu(count: int, name: str) -> list[float]:
+        return [max(result.server_seconds) / result.requests for result in results[count, name]]
 
     def p99(count: int, name: str) -> list[float]:
         return [float(numpy.percentile(result.recalls, 99)) for result in results[count, name]]
@@ -453,6 +467,9 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
             print(f"\nMneme takes {paired_ratio(cpu(count, 'Mneme'), cpu(count, name))} of the baseline's CPU time.")
         if name == "Baseline" and results[count, name][0].recalls:
             print(f"Its recalls' p99 is {paired_ratio(p99(count, 'Mneme'), p99(count, name))} of the baseline's.")
+        if name == "Mneme" and reference == Postgres.name:
+            ratio = paired_ratio(busiest_cpu(count, name), busiest_cpu(count, reference))
+            print(f"\nWith {count} clients, Mneme's busiest server takes {ratio} of the CPU time of PostgreSQL's.")
         if name == KEYLESS:
             ratio = paired_ratio(cpu(count, name), cpu(count, "Mneme"))
             print(f"\nWithout keys, a request of {count} clients takes {ratio} of the CPU time.")
@@ -499,8 +516,11 @@ async def compare(name: str, systems: list[System], options: argparse.Namespace)
     for number in range(options.rounds):
         for count in options.clients:
             print(f"mixed: round {number + 1} of {options.rounds}, {count} clients", file=sys.stderr)
+            first_round = None
             for system in systems[:: -1 if number % 2 else 1]:
-                results[count, system.name].append(await measure(system, memories, count, options.seconds, number))
+                result = await measure(system, memories, count, options.seconds, number, like=first_round)
+                first_round = first_round or result
+                results[count, system.name].append(result)
                 if row.has_defaults or options.baseline:
                     await wait_until_quiet(system)
     for system in systems:

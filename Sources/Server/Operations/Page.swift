@@ -24,8 +24,8 @@ public struct Page<Row: SizedRow>: Sendable {
     public var continuation: Row?
     /// Why an empty page may lack rows that the caller expects.
     public var hint: String?
-    /// The number of rows on all pages, if it was requested. Counting stops just above `PageLimits.totalMax`.
-    public var total: Int?
+    /// The number of rows on all pages, if it was requested.
+    public var total: ListTotal?
 }
 
 /// The size limits of pages and of streamed chunks.
@@ -108,5 +108,25 @@ extension MemoryOperations {
         do { return try await service.read(context, in: nil) { _ in encode() } } catch {
             throw failure(error, during: "encoding")
         }
+    }
+}
+
+/// The number of memories in a list. Unless it selects only by namespace, counting stops at `PageLimits.totalMax`.
+public struct ListTotal: Sendable {
+    public var count: Int
+    public var isExact: Bool
+}
+
+extension ListTotal {
+    init(of query: ListQuery, _ reader: StoreReader, now: String) throws(StoreError) {
+        if let count = try reader.countOfNamespaces(query, now: now) {
+            self.init(count: count, isExact: true)
+        } else {
+            self.init(bounded: try reader.count(query, now: now, limit: PageLimits.totalMax + 1))
+        }
+    }
+
+    init(bounded count: Int) {
+        self.init(count: min(count, PageLimits.totalMax), isExact: count <= PageLimits.totalMax)
     }
 }

@@ -37,9 +37,9 @@ public struct ValueFilter: Hashable, Sendable {
 
     /// The filter as it was written.
     public let json: [UInt8]
-    fileprivate let condition: Condition
+    let condition: Condition
     /// The number of each member name that the filter uses.
-    fileprivate let names: [[UInt8]: Int]
+    let names: [[UInt8]: Int]
     /// One bit for the length of each name, modulo 64. It rules out most other members without hashing their names.
     fileprivate let nameLengths: UInt64
 

@@ -65,7 +65,7 @@ import Testing
         try test.apply(.archive(ArchiveCommand(ids: ["m3", "m4"], reason: "r", at: time(0))))
         for (name, count) in ["links": 3, "archived": 5, "archived_links": 5] {
             let (whole, pieces) = try test.read { reader throws(StoreError) -> ([String], [String]) in
-                var cursor = reader.exportLists(now: time(2), withSubscriptions: true)[name]
+                var cursor = try reader.exportLists(now: time(2), withSubscriptions: true)[name]
                 let whole = try cursor?.next(reader, .max).rows ?? []
                 var pieces: [String] = []
                 while let (rows, rest) = try cursor?.next(reader, 1) {

@@ -43,16 +43,25 @@ export function parse(text: string): any {
     typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value);
 }
 
+// A node sends few distinct names, and converting each of them again would take a sixth of a recall's time.
+const camelCaseNames = new Map<string, string>();
+
+function camelCase(field: string): string {
+  const name = camelCaseNames.get(field) ?? field.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+  camelCaseNames.set(field, name);
+  return name;
+}
+
 /** Returns an object of a response in the form of types.ts. It leaves metadata and values as they are. */
 export function decode<T>(fields: Fields): T {
   const result: Fields = {};
   for (const [field, value] of Object.entries(fields)) {
-    const name = field.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+    const name = camelCase(field);
     if (value === null && name !== "value") continue;
     if (name === "bytes") result.value = new Uint8Array(Buffer.from(value, "base64"));
     else if (name === "record") result.record = decode(value);
     else if (name === "version" || name === "token") result[name] = String(value);
-    else result[name] = /(^|_)at$/.test(field) ? new Date(value) : value;
+    else result[name] = field === "at" || field.endsWith("_at") ? new Date(value) : value;
   }
   return result as T;
 }

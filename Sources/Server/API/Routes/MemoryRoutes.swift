@@ -70,8 +70,8 @@ enum MemoryRoutes {
                 .adding("removed_captures", removed)
                 .adding("superseded_by", supersessions(in: page.value, call))
                 .adding("warning", call.ignoredFields(besides: Shapes.listing))
-                .adding("total", page.value.total.map { JSONValue.count(min($0, PageLimits.totalMax)) })
-                .adding("total_is_exact", page.value.total.map { JSONValue.bool($0 <= PageLimits.totalMax) })
+                .adding("total", page.value.total.map { JSONValue.count($0.count) })
+                .adding("total_is_exact", page.value.total.map { JSONValue.bool($0.isExact) })
                 .adding("hint", page.value.hint.map(JSONValue.string))
                 .adding("subtree", list.reachesSubtree ? true : nil)
                 .adding("filtered", list.filter == nil ? nil : true),
@@ -315,7 +315,7 @@ private enum Shapes {
         "removed_captures?": .flag.described("For capture: add the records that removed parts of `namespace` lack."),
     ])
     static let listed: Shape = [
-        "next?": .next, "total?": .count.described("At most \(PageLimits.totalMax)."),
+        "next?": .next, "total?": .count.described("Counting may stop at \(PageLimits.totalMax)."),
         "total_is_exact?": .flag.described("False if there are more than `total`."),
         "removed_captures?": .anyObject.described("The value of each missing or outdated record, by memory id."),
     ]

@@ -173,7 +173,7 @@ extension MemoryOperations {
             parts = try await gather(call, within: reach, caller).map(\.reply.value)
         }
         var page = filled.page
-        if counts { page.total = first.value.compactMap(\.total).reduce(0, +) }
+        if counts { page.total = ListTotal(bounded: first.value.compactMap(\.total).reduce(0, +)) }
         if query.offset == 0 { page.hint = first.value.first?.hint }
         return first.with(page)
     }

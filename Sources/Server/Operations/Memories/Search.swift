@@ -30,7 +30,7 @@ extension MemoryOperations {
             [query] (caller) throws(OperationError) in
             try await pagedQuery("list", caller, limit: query.limit) { (reader, now) throws(StoreError) in
                 var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
-                if counts { page?.total = try reader.count(query, now: now.text, limit: PageLimits.totalMax + 1) }
+                if counts { page?.total = try ListTotal(of: query, reader, now: now.text) }
                 if page?.count == 0 { page?.hint = try reader.hint(forEmpty: query, now: now.text) }
                 return page
             }

@@ -193,7 +193,7 @@ extension MemoryOperations {
         return try await pagedQuery("export", caller) { (whole, now) throws(StoreError) in
             let reader = whole.narrowed(toSubtree: namespace)
             let selection = try reader.selectLive(now: now.text)
-            let cursors = reader.exportLists(
+            let cursors = try reader.exportLists(
                 now: now.text,
                 withSubscriptions: caller.permissions.contains(.admin) && self.authenticator.isTrusted(caller),
                 agent: caller.effectiveAgentID ?? "")

@@ -83,10 +83,17 @@ extension StoreReader {
     ///     of agent registrations.
     public func exportLists(
         now: String, withSubscriptions: Bool, agent: String = ""
-    ) -> [String: RowCursor<ExportedRow>] {
+    ) throws(StoreError) -> [String: RowCursor<ExportedRow>] {
         let ends = ["source_id", "target_id"]
+        var fewRows = QueryParts()
+        let few = try restrictToFewRows(&fewRows) == nil ? nil : namespaces
         func visible(_ source: ExportSource, _ ids: [String]) -> ExportSource {
             var source = source
+            if let few {
+                // This selects no other rows, but finds them through the indexes.
+                let own = ["memories", "archive"].map { few.selecting("id", from: $0) }.joined(separator: " UNION ALL ")
+                source.parts.require("\(ids[0]) IN (\(own))", with: (few.bounds + few.bounds).map { .text($0) })
+            }
             source.parts.requireVisible(from: visibilityScope, ids: ids, orArchived: true)
             return source
         }
@@ -97,7 +104,7 @@ extension StoreReader {
         live.parts.require("NOT (\(hasEnded))", .text(now), .text(now))
         ended.parts.require("(\(hasEnded))", .text(now), .text(now))
         var lists: [String: [ExportSource]] = ["links": [live], "archived_links": [ended]]
-        lists["archived"] = archiveSources(now: now)
+        lists["archived"] = archiveSources(now: now, among: fewRows)
         lists["aliases"] = [visible(ExportSource(.aliases), ["entity_id"])] + orphanedAliasSources
         lists["pending"] = [pendingSource(now: now)]
         if withSubscriptions, !visibilityScope.isRestricted { lists["subscriptions"] = [subscriptionSource] }
@@ -123,7 +130,7 @@ extension StoreReader {
 
     /// The sources of the `archived` list. Expired memories that are not yet garbage-collected are exported as if they
     /// had been archived.
-    private func archiveSources(now: String) -> [ExportSource] {
+    private func archiveSources(now: String, among fewRows: QueryParts) -> [ExportSource] {
         @Sendable func object(_ memory: Memory, at: String, reason: String) -> JSONObject {
             var object = memory.jsonObject
             object["archived_at"] = .string(at)
@@ -144,6 +151,7 @@ extension StoreReader {
         // chunk.
         expired.parts.require("+expires_at <= ?", .text(now))
         expired.parts.requireVisible(from: visibilityScope)
+        expired.parts.append(fewRows)
         expired.form = { (statement, _) throws(StoreError) in
             object(MemoryRow(statement).memory, at: now, reason: ArchiveInfo.expiredReason)
         }

@@ -285,7 +285,8 @@ extension StoreReader {
         var parts = QueryParts()
         parts.requireLive(now: now)
         parts.requireVisible(from: visibilityScope)
-        return try rows("SELECT row FROM memories \(parts.whereClause) ORDER BY created_at, id", parts.arguments)
+        let table = try restrictToFewRows(&parts) ?? "memories"
+        return try rows("SELECT row FROM \(table) \(parts.whereClause) ORDER BY created_at, id", parts.arguments)
     }
 
     /// Returns the number of expired memories that garbage collection would find.

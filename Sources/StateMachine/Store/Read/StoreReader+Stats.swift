@@ -20,8 +20,7 @@ extension StoreReader {
 
     /// Counts from memory, or returns nil unless the row directory has exactly the rows that this reader sees.
     func directoryCounts() -> MemoryCounts? {
-        let (directory, directoryIndex) = index.state.withLock { ($0.directory, $0.appliedIndex) }
-        guard directoryIndex == appliedIndex, !visibilityScope.hidesRows else { return nil }
+        guard let directory = exactDirectory, !visibilityScope.hidesRows else { return nil }
         var counts = MemoryCounts()
         directory.eachRow { _, row in counts.tiers[Int(row.tier)] += 1 }
         for number in stride(from: 1, through: UInt32(directory.namespaces.count), by: 1) {

@@ -32,6 +32,20 @@ extension StoreReader {
         }
     }
 
+    /// Counts a list that selects only by namespace, from the sizes of its namespaces. Returns nil for any other list.
+    public func countOfNamespaces(_ query: ListQuery, now: String) throws(StoreError) -> Int? {
+        guard query.selectsOnlyNamespaces, viewingNamespace == nil, hidingFleet == nil, plansForFewRows,
+            let directory = exactDirectory
+        else { return nil }
+        var expired = QueryParts()
+        expired.require("expires_at <= ?", .text(now))
+        expired.requireNamespace(query.namespace.map(storedSpelling), orBelow: query.reachesSubtree)
+        expired.requireVisible(from: visibilityScope)
+        let sql = "SELECT count(*) FROM memories INDEXED BY memories_expiry \(expired.whereClause)"
+        let stored = RowFilter(query, readable: namespaces, directory: directory).namespaceRows(directory)
+        return try (stored ?? directory.count) - Int(rows(sql, expired.arguments).first ?? 0)
+    }
+
     func rowsByExpiry(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = conditions(of: query, now: now)
         let table = try restrictToFewRows(&parts, of: query) ?? "memories INDEXED BY memories_expiry"
@@ -97,6 +111,18 @@ extension StoreReader {
     ) throws(StoreError) -> String? {
         let subtree = query.namespace.flatMap { NamespaceSet(subtree: storedSpelling($0) + "/**") }
         if let table = try restricted(to: subtree).restrictToFewRows(&parts) { return table }
-        return try restrictToFewRows(&parts) ?? restrictToLabeledRows(&parts, of: query, wanted: wanted)
+        if let table = try restrictToFewRows(&parts) { return table }
+        if let table = restrictToLabeledRows(&parts, of: query, wanted: wanted) { return table }
+        return try restrictToFilteredRows(&parts, of: query)
+    }
+}
+
+extension ListQuery {
+    fileprivate var selectsOnlyNamespaces: Bool {
+        var plain = ListQuery(namespace: namespace, limit: limit, offset: offset, after: after)
+        plain.reachesSubtree = reachesSubtree
+        plain.afterTime = afterTime
+        plain.order = order
+        return self == plain && order != .expiry
     }
 }

@@ -73,7 +73,8 @@ struct DefaultScoring {
         order.sort()
         // Outside a conversation, a row's neighbours must not lift it into first place.
         let scoreMax = blend.usesCoverage ? (order.first?.score ?? 0) - Self.leadOfFirst : .infinity
-        let leading = Array(order.prefix(query.hasBonuses ? Bounds.neighboured : 0))
+        let neighboured = blend.usesCoverage ? Bounds.neighbouredWithCoverage : Bounds.neighboured
+        let leading = Array(order.prefix(query.hasBonuses ? neighboured : 0))
         var isIncluded = [Bool](repeating: true, count: candidates.count)
         isIncluded += repeatElement(false, count: 2 * Bounds.neighbourDistance * leading.count)
         for (place, match) in leading.enumerated() {

@@ -51,6 +51,7 @@ enum NonEnglishQuery {
 
     /// Whether more than a third of the letters' bytes are outside the Latin script.
     static func isInOtherScript(_ text: String) -> Bool {
+        if ComposedText.isASCII(text) { return false }
         let letters = text.unicodeScalars.prefix(scalarsMax).filter(\.properties.isAlphabetic)
         let others = letters.filter { $0 >= "\u{370}" && !("\u{1E00}"..."\u{1EFF}").contains($0) }
         return 3 * String(others).utf8.count > String(letters).utf8.count

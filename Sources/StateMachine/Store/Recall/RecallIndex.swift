@@ -24,6 +24,7 @@ final class RecallIndex: Sendable {
     let state: Mutex<State>
     let statistics: TextStatistics
     let rowTexts: RowTextCache
+    let metadata = MetadataCache()
     let listBookmarks = ListBookmarks()
     /// Called when there are new vectors to link into the HNSW graph.
     let wake: @Sendable () -> Void
@@ -48,7 +49,10 @@ final class RecallIndex: Sendable {
             for change in changes { apply(change, &state) }
             return state.models.reduce(0) { $0 + $1.unsavedCount } > before
         }
-        for case .removed(let row) in changes where VectorRow.recordVersion(row) == nil { rowTexts.remove(row: row) }
+        for case .removed(let row) in changes where VectorRow.recordVersion(row) == nil {
+            rowTexts.remove(row: row)
+            metadata.remove(row: row)
+        }
         if hasVectorChanges { wake() }
     }
 

@@ -46,6 +46,13 @@ struct RowFilter {
     /// Creates a filter that passes all rows of the given namespaces.
     init(_ namespaces: NamespaceSet, directory: RowDirectory) { confine(to: namespaces.ranges, directory) }
 
+    /// Creates a filter that passes all rows of the namespaces that a list may have.
+    init(_ query: ListQuery, readable: NamespaceSet?, directory: RowDirectory) {
+        let stored = query.namespace.map(directory.namespaces.name(equivalentTo:))
+        let named = stored.map { [NamespaceRange(root: $0, isSubtree: query.reachesSubtree)] }
+        if let ranges = NamespaceRange.intersection(named, readable?.ranges) { confine(to: ranges, directory) }
+    }
+
     private mutating func confine(to ranges: [NamespaceRange], _ directory: RowDirectory) {
         let numbers = directory.namespaces.numbers(in: ranges)
         var flags = [Bool](repeating: false, count: Int(numbers.last ?? 0) + 1)

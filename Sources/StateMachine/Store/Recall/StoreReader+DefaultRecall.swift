@@ -55,6 +55,8 @@ extension StoreReader {
         static let pool = 120
         /// The number of top candidates whose neighbours receive a bonus.
         static let neighboured = 40
+        /// With coverage, scores lie closer together, and the neighbours of many candidates would bury the second best.
+        static let neighbouredWithCoverage = 2
         static let neighbourDistance = 2
         /// The number of top candidates whose replies are included regardless of their content. Each costs a row
         /// lookup.

@@ -141,7 +141,12 @@ extension StoreReader {
         let statement = try database.statement("SELECT 1 FROM memories \(parts.whereClause)")
         var exact = view
         var passing = [Int64]()
-        view.eachPassing(RowFilter(query, now: now, directory: view.directory)) { passing.append($0) }
+        let filter = RowFilter(query, now: now, directory: view.directory)
+        let isLarge = Self.isLargePart(filter.namespaceRows(view.directory), of: view.directory)
+        let possible = try (isLarge ? rows(possiblyMatching: query.filter) : nil).map { Set($0.map { IntegerKey($0) }) }
+        view.eachPassing(filter) { row in
+            if possible?.contains(IntegerKey(row)) == false { exact.directory.hide(row) } else { passing.append(row) }
+        }
         try statement.bind(parts.arguments)
         for row in passing {
             defer { statement.reset() }

@@ -9,6 +9,8 @@ extension StoreReader {
         static let rowsMax = 2_000
         /// Looking a row up and sorting it costs about as much as skipping this many in an index.
         static let lookupCost = 4
+        /// It also costs about as much as testing this many rows of the directory.
+        static let directoryRowsPerLookup = 100
     }
 
     /// Restricts a list by row number if so few rows have its tag, author and scopes that reading them all is cheaper
@@ -33,6 +35,26 @@ extension StoreReader {
         let wanted = wanted.map(Double.init) ?? Double(query.limit) + Double(query.offset)
         let even = min((max(0, wanted) * Double(scanned / Reach.lookupCost)).squareRoot(), Double(Reach.rowsMax))
         guard let rows = labeledRows(choices, countMax: min(Int(even), scanned / Reach.lookupCost)) else { return nil }
+        return restrict(&parts, to: rows)
+    }
+
+    /// Restricts a list over a large part of the store to the rows that may pass its filter, if they are few.
+    /// - Returns: the FROM clause that the query must then use, or nil if no condition was added.
+    func restrictToFilteredRows(_ parts: inout QueryParts, of query: ListQuery) throws(StoreError) -> String? {
+        guard query.filter != nil, let directory = exactDirectory else { return nil }
+        let inReach = RowFilter(query, readable: namespaces, directory: directory).namespaceRows(directory)
+        guard Self.isLargePart(inReach, of: directory), let rows = try rows(possiblyMatching: query.filter),
+            rows.count <= Reach.rowsMax
+        else { return nil }
+        return restrict(&parts, to: rows)
+    }
+
+    /// Whether reading so many rows with SQL costs more than a pass over the directory. Nil stands for all rows.
+    static func isLargePart(_ rows: Int?, of directory: RowDirectory) -> Bool {
+        rows ?? .max >= max(Reach.scanMin, directory.count / Reach.directoryRowsPerLookup)
+    }
+
+    private func restrict(_ parts: inout QueryParts, to rows: [Int64]) -> String {
         let array = "[\(rows.map { String($0) }.joined(separator: ","))]"
         parts.require("memories.row IN (SELECT value FROM json_each(?))", .text(array))
         return "memories NOT INDEXED"

@@ -63,6 +63,22 @@ import Testing
         #expect(abs(parts.words - max(weight, weight < 0.3 ? 0.35 - parts.meaning : 0)) < 1e-9)
     }
 
+    @Test func `among unlike rows, the neighbours of poor matches do not bury the second best`() throws {
+        let test = try DefaultRecallTests.store()
+        let rows = (0..<60).map { number in
+            let cosine: Float = number == 0 ? 0.55 : number == 30 ? 0.6 : 0.5
+            var vector: [Float] = [cosine, 0, 0, 0]
+            vector[1 + number % 3] = (1 - cosine * cosine).squareRoot() * (number % 2 == 0 ? 1 : -1)
+            return DefaultRecallTests.storing(storing("m\(number)"), vector)
+        }
+        try test.apply(rows)
+        var query = RecallQuery(context: "zzz", limit: 5)
+        query.vector = [1, 0, 0, 0]
+        query.isModelEnglish = true
+        let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
+        #expect(hits.first?.memory.id == "m30" && hits.contains { $0.memory.id == "m0" })
+    }
+
     @Test func `the only row with a rare word outranks rows that are merely nearer`() throws {
         let test = try DefaultRecallTests.store()
         let rows = (0..<24).map { number in

@@ -510,7 +510,7 @@ class Memories:
         filter: Filter = OMITTED,
         tag: str = OMITTED,
     ) -> int:
-        """Returns how many memories `list` would return. Beyond 10,000 it has to read them."""
+        """Returns how many memories `list` would return. Beyond 10,000 it may have to read them."""
         query = _selection(namespace=namespace, filter=filter, tags=tag) | given(subtree=subtree or None)
         body = (await self._session.read("/api/v1/memories", total=True, limit=1, **query)).body
         if body.get("total_is_exact"):
