@@ -84,6 +84,40 @@ extension ApplyContext {
         }
     }
 
+    /// Returns the memories that the restored version had displaced, until a revert took that back.
+    private func displaced(byRevertedTextOf id: String) throws(StoreError) -> [Memory] {
+        guard meta.has(.revertRestoresLinks), let old = try revertedState(of: id) else { return [] }
+        let kinds = "\(ChangeKind.linked.rawValue), \(ChangeKind.unlinked.rawValue)"
+        var ofLinks: [Change] = []
+        for number in try changeNumbers(of: id, where: "kind IN (\(kinds)) AND detail = '\(SuccessorChains.relation)'")
+        {
+            if let change = try change(number) { ofLinks.append(change) }
+        }
+        var found: [Memory] = []
+        for removal in ofLinks where removal.kind == .unlinked {
+            let own = ofLinks.filter { $0.other.hasSameBytes(as: removal.other) }
+            guard own.last?.number == removal.number, own.last(where: { $0.version <= old.version })?.kind == .linked,
+                let write = try database.lastWrite(of: id, through: removal.version),
+                write.kind == .stored, write.version == removal.version,
+                let target = try visibleMemory(id: removal.other ?? "")?.memory,
+                target.namespace.hasSameBytes(as: old.namespace)
+            else { continue }
+            found.append(target)
+        }
+        return found
+    }
+
+    /// Links the restored text again, with its own date, so that a later correction still wins.
+    func restoreLinks(of memory: Memory) throws(StoreError) {
+        for target in try displaced(byRevertedTextOf: memory.id) {
+            let key = LinkKey(sourceID: memory.id, targetID: target.id, relation: SuccessorChains.relation)
+            let date = try dateOfRevertedText(of: memory.id)
+            var link = ImportedLink(key: key, createdAt: date, validFrom: date)
+            link.observedBy = Self.writeMark
+            _ = try linkIfAbsent(link, at: memory.updatedAt)
+        }
+    }
+
     private func dateOfRevertedText(of id: String) throws(StoreError) -> String {
         guard let old = try revertedState(of: id) else { return "" }
         var date = old.updatedAt
@@ -118,6 +152,7 @@ extension ApplyContext {
             else { continue }
             all = try all.and(evaluate(superseding: target))
         }
+        for target in try displaced(byRevertedTextOf: memory.id) { all = try all.and(evaluate(superseding: target)) }
         return all
     }
 }

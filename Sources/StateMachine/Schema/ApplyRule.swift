@@ -75,6 +75,8 @@ extension ApplyRule {
     static let importTakesStoreLinks = trustedTime
     /// `admin` in a subtree may erase there.
     static let subtreeAdminErases = trustedTime
+    /// A revert to a text that had displaced a correction displaces it again.
+    static let revertRestoresLinks = trustedTime
     /// The list of erasures has a hash of an erased space of records.
     static let erasedSpacesAreListed = trustedTime
     /// A text can have `Passages.vectorsMax` vectors.

@@ -27,6 +27,19 @@ class Corrections(Team):
             self.assertEqual([self.rows()[id]["superseded_by"] for id in ids], [new] * 3)
             self.assertEqual(self.current().count(text), 2)
 
+    def test_a_text_that_displaced_a_correction_is_current_whenever_a_revert_brings_it_back(self):
+        old = self.remember(OLD)["id"]
+        self.correct(old, NEW)
+        self.call("PUT", f"/api/v1/memories/{old}", {"content": "Her address is 1 Mill Lane"})
+        third, first = (row["version"] for row in self.call("GET", f"/api/v2/memories/{old}/history")["versions"])
+        for version, current in [(first, NEW), (third, "Her address is 1 Mill Lane")] * 2:
+            self.call("POST", f"/api/v2/memories/{old}/revert", {"version": version})
+            self.assertEqual(self.current(), [current])
+        self.call("POST", f"/api/v2/memories/{old}/revert", {"version": first})
+        self.correct(self.remember(NEW)["id"], "Her address is 2 Quay Road")
+        self.call("POST", f"/api/v2/memories/{old}/revert", {"version": third})
+        self.assertEqual(self.current(), ["Her address is 2 Quay Road"])
+
     def test_only_a_single_remember_says_a_corrected_text_anew(self):
         old = self.remember(OLD)["id"]
         self.correct(old, NEW)

@@ -86,7 +86,8 @@ struct FilterCostTests {
 
     @Test func `a list with another condition is not counted by its namespaces`() throws {
         for query in [ListQuery(tier: .long), ListQuery(tag: "a"), ListQuery(since: time(1))] {
-            #expect(try test.read { reader throws(StoreError) in try reader.countOfNamespaces(query, now: time(0)) } == nil)
+            #expect(
+                try test.read { reader throws(StoreError) in try reader.countOfNamespaces(query, now: time(0)) } == nil)
         }
     }
 

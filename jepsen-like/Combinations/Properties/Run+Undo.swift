@@ -47,7 +47,9 @@ extension Run {
             let id = step.string("id")
             let query = step["as_owner"] == true ? "?as_owner=true" : ""
             var request =
-                step["version"].map { Request("undo", "POST", "/api/v2/memories/\(id)/revert", ["version": $0, "alone": true]) }
+                step["version"].map {
+                    Request("undo", "POST", "/api/v2/memories/\(id)/revert", ["version": $0, "alone": true])
+                }
                 ?? Request("undo", "DELETE", "/api/v1/memories/\(id)\(query)")
             request.headers = [("if-match", "\"\(step["current_version"]?.text ?? "")\"")]
             let reply = try await write(request, by: caller)

@@ -170,6 +170,7 @@ extension ApplyContext {
         updated.version = version
         updated = try sealed(updated, over: existing.memory)
         try takeBackLinks(of: updated.id, at: command.at)
+        try restoreLinks(of: updated)
         if command.rewrites(existing.memory) {
             try write(current: &updated, over: existing, at: command.at, setsExpiry: isExpiryExplicit)
         } else {
