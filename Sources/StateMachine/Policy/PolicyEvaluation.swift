@@ -201,7 +201,10 @@ extension ApplyContext {
     func evaluate(
         _ promotion: PromoteCommand, of memory: Memory, by agent: String
     ) throws(StoreError) -> (PolicyDecision, namespace: String) {
-        let own = try evaluate(.promote, in: memory.namespace, caller: agent, target: memory)
+        var own = try evaluate(.promote, in: memory.namespace, caller: agent, target: memory)
+        if meta.has(.promotingExpiredIsWrite), promotion.toNamespace == nil, try isExpired(memory, at: promotion.at) {
+            own = try own.and(evaluate(.store, in: memory.namespace, caller: agent, target: memory))
+        }
         guard meta.has(.policyEnforcement), let target = promotion.toNamespace,
             NamespacePath.ancestors(memory.namespace).dropFirst().contains(where: { $0.hasSameBytes(as: target) })
         else { return (own, memory.namespace) }

@@ -77,6 +77,8 @@ extension ApplyRule {
     static let subtreeAdminErases = trustedTime
     /// A revert to a text that had displaced a correction displaces it again.
     static let revertRestoresLinks = trustedTime
+    /// The promotion of a memory that has expired brings it back, and so needs the policy's `write` too.
+    static let promotingExpiredIsWrite = trustedTime
     /// The list of erasures has a hash of an erased space of records.
     static let erasedSpacesAreListed = trustedTime
     /// A text can have `Passages.vectorsMax` vectors.

@@ -12,7 +12,7 @@ from pathlib import Path
 import mnemedb
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from processes import Node, Sandbox, request  # noqa: E402
+from processes import Node, Sandbox, request, until  # noqa: E402
 
 POLICY = '{"write":"approve","approver":{"agent":"lead"}}'
 
@@ -199,6 +199,13 @@ class Review(Store):
         self.assertRaises(mnemedb.ApprovalPending, self.db.update, id, content="Her PIN is zq4711")
         self.assertTrue(self.db.erase_user("ann", wait_secs=60).complete)
         self.assertEqual(subprocess.run(["grep", "-rl", "zq4711", self.node.data]).returncode, 1)
+
+    def test_promoting_a_memory_that_has_expired_is_a_write(self):
+        ids = [self.db.remember(f"for {ttl} s", namespace="users/ann", ttl_secs=ttl).id for ttl in (1, 3_600)]
+        self.sandbox.run("subtrees", "set", "users/**", "--policy", POLICY)
+        until("the first has expired", lambda: self.db.count(namespace="users/ann") == 1)
+        key = self.key("app", "write", "users/**")
+        self.assertEqual([self.send(key, "POST", f"/api/v1/memories/{id}/promote", {})[0] for id in ids], [202, 200])
 
     def test_a_moved_store_still_reviews_writes(self):
         self.request_change()
