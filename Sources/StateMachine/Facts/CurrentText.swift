@@ -100,7 +100,7 @@ extension ApplyContext {
                 let write = try database.lastWrite(of: id, through: removal.version),
                 write.kind == .stored, write.version == removal.version,
                 let target = try visibleMemory(id: removal.other ?? "")?.memory,
-                target.namespace.hasSameBytes(as: old.namespace)
+                try mayChange(memoryWithID: target.id)
             else { continue }
             found.append(target)
         }
@@ -152,7 +152,10 @@ extension ApplyContext {
             else { continue }
             all = try all.and(evaluate(superseding: target))
         }
-        for target in try displaced(byRevertedTextOf: memory.id) { all = try all.and(evaluate(superseding: target)) }
+        for target in try displaced(byRevertedTextOf: memory.id)
+        where target.namespace.hasSameBytes(as: moved.namespace) {
+            all = try all.and(evaluate(superseding: target))
+        }
         return all
     }
 }
