@@ -11,6 +11,13 @@ extension Change {
         \(isHistorySQL) AND origin IS NOT '\(correction)' AND other IS NOT NULL \
         AND detail IS NOT '\(promotedByRecall)'
         """
+
+    /// Leaves out the changes of records and recalls, which are many, and which no undo reads.
+    package static let mayBeUndoneSQL = """
+        kind NOT BETWEEN \(ChangeKind.recordPut.rawValue) AND \(ChangeKind.recalled.rawValue) \
+        AND detail IS NOT '\(promotedByRecall)'
+        """
+    static let agentIndex = "CREATE INDEX changes_agent ON changes (agent_id, at) WHERE \(mayBeUndoneSQL)"
 }
 
 extension Database {

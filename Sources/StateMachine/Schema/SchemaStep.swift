@@ -45,7 +45,7 @@ package enum SchemaStep: Int64, CaseIterable {
                 FeatureLevel.removals, [.trimmedRemovals, .legacyPeer],
                 [TrimmedRemovals.definition, Table.legacyPeerDefinition]
             )
-        case .trustedTime: (FeatureLevel.trustedTime, [], ApplyContext.factIndexes)
+        case .trustedTime: (FeatureLevel.trustedTime, [], ApplyContext.factIndexes + [Change.agentIndex])
         }
     }
 }

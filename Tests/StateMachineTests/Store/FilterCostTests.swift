@@ -70,6 +70,34 @@ struct FilterCostTests {
         #expect(try list(#"{"k":101}"#).value.sorted() == ["m1", "m2"])
     }
 
+    @Test func `a filter reads from its snapshot while the value is being replaced`() throws {
+        _ = try list(#"{"k":101}"#)
+        var query = ListQuery()
+        query.filter = try ValueFilter(json: Array(#"{"k":101}"#.utf8))
+        var outcomes: [Outcome]?
+        let found = try test.read { reader throws(StoreError) in
+            let change = storing("x", title: "title m1", namespace: "team/p1", metadata: #"{"k":1}"#)
+            // A failure shows as missing outcomes.
+            outcomes = try? test.apply([envelope(.store(change))])
+            return try reader.list(query, now: time(9)).map(\.id)
+        }
+        #expect(found == ["m1"] && outcomes?.count == 1)
+        #expect(try list(#"{"k":101}"#).value == [])
+    }
+
+    @Test func `the plan of an undo reads only the changes of its agent`() throws {
+        var edit = envelope(.store(storing("x", title: "title m1", content: "edited", namespace: "team/p1")))
+        edit.caller = "editor:pid-7"
+        try test.apply([edit])
+        let executor = UndoQuery.Executor(agentID: "root", permit: nil, now: time(1), isRegistered: nil)
+        let (ids, steps) = try test.read { reader throws(StoreError) in
+            _ = takeSteps(reader.database)
+            let plan = try reader.undoPlan(UndoQuery(agentID: "editor", sinceNanoseconds: 0), for: executor)
+            return (plan.steps.map(\.last.id), takeSteps(reader.database))
+        }
+        #expect(ids == ["m1"] && steps < Self.rowCount)
+    }
+
     @Test(arguments: [nil, "team", "team/p3", "none"], [nil, "team/p3", "team/p4"])
     func `the sizes of namespaces give the count of a list`(namespace: String?, readable: String?) throws {
         for (reachesSubtree, seconds) in [(false, 4), (false, 5), (namespace != nil, 9)] {

@@ -51,6 +51,14 @@ public struct UndoQuery: Sendable {
         return parts
     }
 
+    /// The conditions under which `changes_agent` finds a few more than the agent's changes.
+    fileprivate var agentRange: QueryParts {
+        var parts = QueryParts()
+        parts.require("agent_id >= ? AND agent_id < ?", .text(agentID), .text(agentID + ":pid."))
+        parts.require(Change.mayBeUndoneSQL)
+        return parts
+    }
+
     var writes: QueryParts {
         var parts = changes
         parts.require("\(Change.isWriteSQL) AND kind <> \(ChangeKind.expired.rawValue)")
@@ -102,10 +110,15 @@ extension StoreReader {
     public func undoPlan(_ query: UndoQuery, for executor: UndoQuery.Executor) throws(StoreError) -> UndoPlan {
         var planner = try UndoPlanner(query, for: executor, self)
         var plan = UndoPlan()
+        let table = database.has(.changesAreIndexedByAgent) ? "changes INDEXED BY changes_agent" : "changes"
+        var writes = query.agentRange
+        writes.append(query.writes)
+        var changes = query.agentRange
+        changes.append(query.changes)
         let ids = try database.statement(
-            "SELECT DISTINCT id FROM changes \(query.writes.whereClause) AND id > ? ORDER BY id")
+            "SELECT DISTINCT id FROM \(table) \(writes.whereClause) AND id > ? ORDER BY id")
         defer { ids.reset() }
-        try ids.bind(query.writes.arguments + [.text(query.afterID)])
+        try ids.bind(writes.arguments + [.text(query.afterID)])
         while try ids.step() {
             guard let step = try planner.step(for: ids.text(0)) else { continue }
             guard plan.steps.count < query.limit else {
@@ -120,11 +133,11 @@ extension StoreReader {
         guard query.afterID.isEmpty else { return plan }
         let others = try database.statement(
             """
-            SELECT \(database.changeColumns(before: "NULL")) FROM changes \(query.changes.whereClause)
+            SELECT \(database.changeColumns(before: "NULL")) FROM \(table) \(changes.whereClause)
             AND kind BETWEEN \(ChangeKind.linked.rawValue) AND \(ChangeKind.aliased.rawValue) ORDER BY number
             """)
         defer { others.reset() }
-        try others.bind(query.changes.arguments)
+        try others.bind(changes.arguments)
         while try others.step() {
             guard let change = try redacted(Change(others)), try !planner.covers(change) else { continue }
             plan.otherChanges += 1

@@ -10,6 +10,8 @@ final class RecallIndex: Sendable {
     struct State {
         var directory = RowDirectory()
         var labels = RowLabels()
+        /// Nil until a filter needs it.
+        var metadata: MetadataIndex?
         /// The first model is the default when a caller names none.
         var models: [ModelVectors] = []
         /// The index of the last log entry reflected in this state.
@@ -24,7 +26,6 @@ final class RecallIndex: Sendable {
     let state: Mutex<State>
     let statistics: TextStatistics
     let rowTexts: RowTextCache
-    let metadata = MetadataCache()
     let listBookmarks = ListBookmarks()
     /// Called when there are new vectors to link into the HNSW graph.
     let wake: @Sendable () -> Void
@@ -49,10 +50,7 @@ final class RecallIndex: Sendable {
             for change in changes { apply(change, &state) }
             return state.models.reduce(0) { $0 + $1.unsavedCount } > before
         }
-        for case .removed(let row) in changes where VectorRow.recordVersion(row) == nil {
-            rowTexts.remove(row: row)
-            metadata.remove(row: row)
-        }
+        for case .removed(let row) in changes where VectorRow.recordVersion(row) == nil { rowTexts.remove(row: row) }
         if hasVectorChanges { wake() }
     }
 
@@ -62,6 +60,8 @@ final class RecallIndex: Sendable {
             let attributes = RowAttributes(memory, fields)
             state.directory.write(row, attributes)
             state.labels.set(row, attributes, at: state.appliedIndex)
+            memory.metadata.withRawBytes { state.metadata?.add(row, metadata: $0) }
+            if state.metadata?.isOverfull == true { state.metadata = nil }
         case .touched(let row, let columns, let confidence): state.directory.touch(row, columns, confidence: confidence)
         case .measured(let row, let words): state.directory.measure(row, words: words)
         case .removed(let row):

@@ -39,15 +39,25 @@ struct RowDirectory {
     private var rows = RowChunks<Packed>()
     var namespaces = NamespaceTable()
     var count: Int { rows.count }
+    /// The rows that `hideAll` has left, or nil if none is hidden.
+    private(set) var shownRows: [Int64]?
+    private var shownMarks = RowChunks<UInt32>()
 
     /// Returns a row's packed fields, or nil if the row does not exist.
-    func packed(_ row: Int64) -> Packed? { rows[row] }
+    func packed(_ row: Int64) -> Packed? { rows[row].map { masked(row, $0) } }
 
     /// An upper bound on the row numbers in use.
     var rowLast: Int64 { rows.rowLast }
 
     /// Calls `body` for every row, in ascending order.
-    func eachRow(_ body: (Int64, Packed) -> Void) { rows.each(body) }
+    func eachRow(_ body: (Int64, Packed) -> Void) { rows.each { body($0, masked($0, $1)) } }
+
+    private func masked(_ row: Int64, _ packed: Packed) -> Packed {
+        guard shownRows != nil, shownMarks[row] == nil else { return packed }
+        var hidden = packed
+        hidden.expires = 0
+        return hidden
+    }
 
     /// Calls `body` for every row of a namespace, from the last to the first.
     func eachRow(ofNamespace number: UInt32, _ body: (Int64, Packed) -> Void) {
@@ -102,8 +112,12 @@ struct RowDirectory {
     /// - Parameter words: 0 if the count is unknown.
     mutating func measure(_ row: Int64, words: Int) { change(row) { $0.words = UInt16(exactly: words) ?? 0 } }
 
-    /// Makes every filter reject the row. Use it only on the copy of the directory that one query holds.
-    mutating func hide(_ row: Int64) { change(row) { $0.expires = 0 } }
+    /// Makes the filters of queries reject all other rows. Use it only on the copy of the directory that one query holds.
+    mutating func hideAll(but shown: [Int64]) {
+        shownRows = shown
+        shownMarks = RowChunks()
+        for row in shown { shownMarks.set(row, 1) }
+    }
 
     mutating func remove(_ row: Int64) {
         guard packed(row) != nil else { return }

@@ -34,6 +34,10 @@ struct RowFilter {
         for tag in query.tags { tagBits |= RowDirectory.tagBits(tag) }
         visibleScopes = query.asAgent.map { VisibleScopes(from: $0, directory.namespaces) }
         isSelective = tier != nil || since > 0 || until < .max || tagBits != 0 || visibleScopes != nil
+        if let shown = directory.shownRows, shown.count <= StoreReader.Reach.rowsMax {
+            possibleRows = shown
+            isSelective = true
+        }
         if let fleet = query.hidingFleet {
             served = ServedNamespaces(fleet, directory.namespaces)
             isSelective = true

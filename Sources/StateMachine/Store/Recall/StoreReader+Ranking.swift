@@ -139,20 +139,21 @@ extension StoreReader {
         var parts = conditions(of: query, now: now)
         parts.require("memories.row = ?")
         let statement = try database.statement("SELECT 1 FROM memories \(parts.whereClause)")
-        var exact = view
-        var passing = [Int64]()
-        let filter = RowFilter(query, now: now, directory: view.directory)
-        let isLarge = Self.isLargePart(filter.namespaceRows(view.directory), of: view.directory)
-        let possible = try (isLarge ? rows(possiblyMatching: query.filter) : nil).map { Set($0.map { IntegerKey($0) }) }
-        view.eachPassing(filter) { row in
-            if possible?.contains(IntegerKey(row)) == false { exact.directory.hide(row) } else { passing.append(row) }
+        var filter = RowFilter(query, now: now, directory: view.directory)
+        if let possible = try rows(possiblyMatching: query.filter, insteadOf: filter.namespaceRows(view.directory)) {
+            filter.possibleRows = possible
         }
+        var candidates = [Int64]()
+        view.eachPassing(filter) { candidates.append($0) }
         try statement.bind(parts.arguments)
-        for row in passing {
+        var passing = [Int64]()
+        for row in candidates {
             defer { statement.reset() }
             try statement.bind(Int32(parts.arguments.count + 1), row)
-            if try !statement.step() { exact.directory.hide(row) }
+            if try statement.step() { passing.append(row) }
         }
+        var exact = view
+        exact.directory.hideAll(but: passing)
         return exact
     }
 

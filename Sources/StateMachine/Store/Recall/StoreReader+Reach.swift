@@ -9,8 +9,6 @@ extension StoreReader {
         static let rowsMax = 2_000
         /// Looking a row up and sorting it costs about as much as skipping this many in an index.
         static let lookupCost = 4
-        /// It also costs about as much as testing this many rows of the directory.
-        static let directoryRowsPerLookup = 100
     }
 
     /// Restricts a list by row number if so few rows have its tag, author and scopes that reading them all is cheaper
@@ -38,20 +36,20 @@ extension StoreReader {
         return restrict(&parts, to: rows)
     }
 
-    /// Restricts a list over a large part of the store to the rows that may pass its filter, if they are few.
+    /// Restricts a list to the rows that may pass its filter, if they are few.
     /// - Returns: the FROM clause that the query must then use, or nil if no condition was added.
     func restrictToFilteredRows(_ parts: inout QueryParts, of query: ListQuery) throws(StoreError) -> String? {
-        guard query.filter != nil, let directory = exactDirectory else { return nil }
+        guard query.filter != nil else { return nil }
+        let directory = index.state.withLock { $0.directory }
         let inReach = RowFilter(query, readable: namespaces, directory: directory).namespaceRows(directory)
-        guard Self.isLargePart(inReach, of: directory), let rows = try rows(possiblyMatching: query.filter),
-            rows.count <= Reach.rowsMax
+        guard let rows = try rows(possiblyMatching: query.filter, insteadOf: inReach), rows.count <= Reach.rowsMax
         else { return nil }
         return restrict(&parts, to: rows)
     }
 
-    /// Whether reading so many rows with SQL costs more than a pass over the directory. Nil stands for all rows.
-    static func isLargePart(_ rows: Int?, of directory: RowDirectory) -> Bool {
-        rows ?? .max >= max(Reach.scanMin, directory.count / Reach.directoryRowsPerLookup)
+    /// The directory, if it has exactly the rows of this reader's snapshot.
+    var exactDirectory: RowDirectory? {
+        index.state.withLock { $0.appliedIndex == appliedIndex ? $0.directory : nil }
     }
 
     private func restrict(_ parts: inout QueryParts, to rows: [Int64]) -> String {
