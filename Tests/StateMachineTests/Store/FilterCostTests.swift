@@ -40,7 +40,8 @@ struct FilterCostTests {
             _ = takeSteps(reader.database)
             return (general, first, try read(reader), takeSteps(reader.database))
         }
-        #expect(first == general && second == general)
+        #expect(first == general)
+        #expect(second == general)
         return (general, steps)
     }
 
@@ -65,7 +66,8 @@ struct FilterCostTests {
 
     @Test func `a selective filter reads few rows, and sees a change of metadata`() throws {
         let (found, steps) = try list(#"{"k":101}"#)
-        #expect(found == ["m1"] && steps < Self.rowCount)
+        #expect(found == ["m1"])
+        #expect(steps < Self.rowCount)
         try test.apply(.store(storing("x", title: "title m2", namespace: "team/p2", metadata: #"{"k":101}"#)))
         #expect(try list(#"{"k":101}"#).value.sorted() == ["m1", "m2"])
     }
@@ -81,7 +83,8 @@ struct FilterCostTests {
             outcomes = try? test.apply([envelope(.store(change))])
             return try reader.list(query, now: time(9)).map(\.id)
         }
-        #expect(found == ["m1"] && outcomes?.count == 1)
+        #expect(found == ["m1"])
+        #expect(outcomes?.count == 1)
         #expect(try list(#"{"k":101}"#).value == [])
     }
 
@@ -95,7 +98,8 @@ struct FilterCostTests {
             let plan = try reader.undoPlan(UndoQuery(agentID: "editor", sinceNanoseconds: 0), for: executor)
             return (plan.steps.map(\.last.id), takeSteps(reader.database))
         }
-        #expect(ids == ["m1"] && steps < Self.rowCount)
+        #expect(ids == ["m1"])
+        #expect(steps < Self.rowCount)
     }
 
     @Test(arguments: [nil, "team", "team/p3", "none"], [nil, "team/p3", "team/p4"])

@@ -76,7 +76,8 @@ import Testing
         query.vector = [1, 0, 0, 0]
         query.isModelEnglish = true
         let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
-        #expect(hits.first?.memory.id == "m30" && hits.contains { $0.memory.id == "m0" })
+        #expect(hits.first?.memory.id == "m30")
+        #expect(hits.contains { $0.memory.id == "m0" })
     }
 
     @Test func `the only row with a rare word outranks rows that are merely nearer`() throws {
