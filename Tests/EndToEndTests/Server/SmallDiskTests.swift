@@ -47,6 +47,9 @@ import Testing
             try await waitUntil("it is installed", within: .seconds(60)) {
                 try await client.status(of: away).appliedIndex > 420
             }
+            try await waitUntil("the node has caught up with the later writes", within: .seconds(60)) {
+                try await client.fetched("/cluster/v1/registers/r390", from: away).status == 200
+            }
             try await client.expectLarge(390..<400, from: away)
             // A node checks its free space once a second.
             for index in 0..<3 {
