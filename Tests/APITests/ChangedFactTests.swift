@@ -174,7 +174,7 @@ struct ChangedFactTests {
                 let note = "{'namespace':'web','title':'n\(number)','content':'we deploy on Tuesdays too'}"
                 await store.node.expect(201, "POST memories", note, by: "root")
             }
-            expectSame(await store.recall(Self.old).first, Self.new)
+            expectSame(await store.recall(Self.old).prefix(2), [Self.new, Self.old + "*"])
         }
     }
 

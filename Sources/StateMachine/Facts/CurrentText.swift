@@ -88,23 +88,27 @@ extension ApplyContext {
     private func displaced(byRevertedTextOf id: String) throws(StoreError) -> [Memory] {
         guard meta.has(.revertRestoresLinks), let old = try revertedState(of: id) else { return [] }
         let kinds = "\(ChangeKind.linked.rawValue), \(ChangeKind.unlinked.rawValue)"
-        var ofLinks: [Change] = []
-        for number in try changeNumbers(of: id, where: "kind IN (\(kinds)) AND detail = '\(SuccessorChains.relation)'")
-        {
-            if let change = try change(number) { ofLinks.append(change) }
+        let isOfSuccession = "kind IN (\(kinds)) AND detail = '\(SuccessorChains.relation)'"
+        var linkChanges: [Change] = []
+        for number in try changeNumbers(of: id, where: isOfSuccession) {
+            if let change = try change(number) { linkChanges.append(change) }
         }
         var found: [Memory] = []
-        for removal in ofLinks where removal.kind == .unlinked {
-            let own = ofLinks.filter { $0.other.hasSameBytes(as: removal.other) }
-            guard own.last?.number == removal.number, own.last(where: { $0.version <= old.version })?.kind == .linked,
-                let write = try database.lastWrite(of: id, through: removal.version),
-                write.kind == .stored, write.version == removal.version,
-                let target = try visibleMemory(id: removal.other ?? "")?.memory,
-                try mayChange(memoryWithID: target.id)
-            else { continue }
-            found.append(target)
+        for removal in linkChanges where removal.kind == .unlinked {
+            let ofLink = linkChanges.filter { $0.other.hasSameBytes(as: removal.other) }
+            let isStillRemoved = ofLink.last?.number == removal.number
+            let existedThen = ofLink.last { $0.version <= old.version }?.kind == .linked
+            guard isStillRemoved, existedThen, try isPartOfRevert(removal) else { continue }
+            guard let target = try visibleMemory(id: removal.other ?? "")?.memory else { continue }
+            if try mayChange(memoryWithID: target.id) { found.append(target) }
         }
         return found
+    }
+
+    /// Only a revert removes a link in the entry that stores its source.
+    private func isPartOfRevert(_ removal: Change) throws(StoreError) -> Bool {
+        let write = try database.lastWrite(of: removal.id, through: removal.version)
+        return write?.kind == .stored && write?.version == removal.version
     }
 
     /// Links the restored text again, with its own date, so that a later correction still wins.

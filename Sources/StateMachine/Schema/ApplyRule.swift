@@ -79,6 +79,7 @@ extension ApplyRule {
     static let revertRestoresLinks = trustedTime
     /// The promotion of a memory that has expired brings it back, and so needs the policy's `write` too.
     static let promotingExpiredIsWrite = trustedTime
+    /// The index `changes_agent` exists.
     package static let changesAreIndexedByAgent = trustedTime
     /// The list of erasures has a hash of an erased space of records.
     static let erasedSpacesAreListed = trustedTime

@@ -304,6 +304,24 @@ class Erasure(Store):
         self.sandbox.run("erase", f"--repeat={erasures}", "--yes")
         self.assertIn("ann is back", self.left()[1])
 
+    def test_a_repeated_erasure_reaches_what_was_requested_or_deleted_after_the_backup(self):
+        deleted = self.db.remember("zq1 was deleted", namespace="users/bob").id
+        self.sandbox.run("subtrees", "set", "users/ann/**", "--policy", POLICY)
+        self.assertRaises(mnemedb.ApprovalPending, self.db.remember, "zq2 was requested", namespace="users/ann")
+        backup, erasures = self.sandbox.home / "backup", self.sandbox.home / "erasures.jsonl"
+        self.sandbox.run("backup", str(backup))
+        lead = self.client("lead", "approve", "users/**")
+        lead.approve(lead.pending()[0].id)
+        self.db.erase(self.db.list(namespace="users/ann")[0].id)
+        self.sandbox.run("delete", deleted)
+        self.db.erase_user("bob", wait_secs=60)
+        erasures.write_text(self.sandbox.run("erase", "--list"))
+        data = str(self.sandbox.home / "restored")
+        self.sandbox.run("restore", f"--from={backup}", f"--data-dir={data}")
+        self.use(Node(self.sandbox, data=data), self.sandbox.environment["MNEME_API_KEY"])
+        self.sandbox.run("erase", f"--repeat={erasures}", "--yes")
+        self.assertNotRegex(self.sandbox.run("export"), r"zq\d was")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -38,7 +38,9 @@ enum ErasureRoutes {
             summary: "List all remembered erasures, to repeat them after a restore",
             responses: [
                 200: [
-                    "erasures": .list(["at": .text, "id": .text.described("Of a memory, or `(records)` and a hash.")])
+                    "erasures": .list([
+                        "at": .text, "id": .text.described("Of a memory or request, or `(records)` and a hash."),
+                    ])
                 ]
             ]),
         Route(

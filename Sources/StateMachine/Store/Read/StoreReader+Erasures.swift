@@ -8,6 +8,23 @@ extension StoreReader {
         ) { Erasure(index: UInt64($0.int64(0)), id: $0.text(1), at: $0.text(2)) }
     }
 
+    /// Returns, by the id of an erased memory, the requests that wrote it or that its erasure rejected.
+    ///
+    /// An approval gives a memory a new id, so only the audit log connects the two: they changed in one entry.
+    public func requestsOfErasedMemories() throws(StoreError) -> [String: [String]] {
+        let sequenceMask = Change.lastNumber(atIndex: 0)
+        let pairs = try database.rows(
+            """
+            SELECT DISTINCT memory.id, request.id FROM changes request CROSS JOIN changes memory
+            ON memory.number BETWEEN request.number & ~?1 AND request.number | ?1
+            WHERE request.kind = \(ChangeKind.decided.rawValue) AND memory.id <> request.id
+            AND memory.kind IN (\(ChangeKind.stored.rawValue), \(ChangeKind.erased.rawValue))
+            AND EXISTS (SELECT 1 FROM erasures WHERE erasures.id = memory.id)
+            """, [.integer(sequenceMask)]
+        ) { ($0.text(0), [$0.text(1)]) }
+        return Dictionary(pairs, uniquingKeysWith: +)
+    }
+
     /// Returns the namespace in which an id is or was erasable, if this reader may read it.
     public func namespace(ofErasable id: String) throws(StoreError) -> String? {
         try database.namespace(ofErasable: id).flatMap { canRead($0) ? $0 : nil }

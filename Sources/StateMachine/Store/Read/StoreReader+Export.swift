@@ -86,10 +86,10 @@ extension StoreReader {
     ) throws(StoreError) -> [String: RowCursor<ExportedRow>] {
         let ends = ["source_id", "target_id"]
         var fewRows = QueryParts()
-        let few = try restrictToFewRows(&fewRows) == nil ? nil : namespaces
+        let hasFewRows = try restrictToFewRows(&fewRows) != nil
         func visible(_ source: ExportSource, _ ids: [String]) -> ExportSource {
             var source = source
-            if let few {
+            if hasFewRows, let few = namespaces {
                 // This selects no other rows, but finds them through the indexes.
                 let own = ["memories", "archive"].map { few.selecting("id", from: $0) }.joined(separator: " UNION ALL ")
                 source.parts.require("\(ids[0]) IN (\(own))", with: (few.bounds + few.bounds).map { .text($0) })

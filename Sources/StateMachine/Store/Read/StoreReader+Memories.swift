@@ -19,9 +19,7 @@ extension StoreReader {
     private func walk(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = conditions(of: query, now: now)
         let few = try query.namespace == nil ? restrictToFewRows(&parts) : nil
-        var narrowedTable = few ?? restrictToLabeledRows(&parts, of: query)
-        if narrowedTable == nil { narrowedTable = try restrictToFilteredRows(&parts, of: query) }
-        let table = narrowedTable ?? "memories"
+        let table = if let few { few } else { try restrictToMatchingRows(&parts, of: query) ?? "memories" }
         return try withPrefilter(for: query, parts) { (parts) throws(StoreError) in
             var found = [Int64]()
             var offset = Int64(max(0, query.offset))

@@ -112,8 +112,7 @@ extension StoreReader {
         let subtree = query.namespace.flatMap { NamespaceSet(subtree: storedSpelling($0) + "/**") }
         if let table = try restricted(to: subtree).restrictToFewRows(&parts) { return table }
         if let table = try restrictToFewRows(&parts) { return table }
-        if let table = restrictToLabeledRows(&parts, of: query, wanted: wanted) { return table }
-        return try restrictToFilteredRows(&parts, of: query)
+        return try restrictToMatchingRows(&parts, of: query, wanted: wanted)
     }
 }
 

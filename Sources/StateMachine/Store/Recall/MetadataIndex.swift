@@ -29,9 +29,13 @@ struct MetadataIndex {
 
     /// Returns the lists of the requirement with the fewest rows.
     fileprivate func shortestLists(for required: [[MemberHash]]) -> [[Int64]] {
-        required.map { $0.map { rowsByHash[Int($0.value)] } }
-            .min { $0.reduce(0) { $0 + $1.count } < $1.reduce(0) { $0 + $1.count } } ?? []
+        let lists = required.map { $0.map { rowsByHash[Int($0.value)] } }
+        return lists.min { $0.rowCount < $1.rowCount } ?? []
     }
+}
+
+extension [[Int64]] {
+    fileprivate var rowCount: Int { reduce(0) { $0 + $1.count } }
 }
 
 extension StoreReader {
@@ -48,7 +52,7 @@ extension StoreReader {
             else { return nil }
             return state.metadata?.shortestLists(for: required)
         }
-        guard let lists, lists.reduce(0, { $0 + $1.count }) < inReach / Reach.lookupCost else { return nil }
+        guard let lists, lists.rowCount < inReach / Reach.lookupCost else { return nil }
         return Set(lists.joined()).sorted()
     }
 

@@ -25,6 +25,11 @@ struct SnapshotRowCache {
 }
 
 extension StoreReader {
+    /// The directory, if it has exactly the rows of this reader's snapshot.
+    var exactDirectory: RowDirectory? {
+        index.state.withLock { $0.appliedIndex == appliedIndex ? $0.directory : nil }
+    }
+
     var snapshotRowCache: SnapshotRowCache? {
         SnapshotRowCache(index, appliedIndex: appliedIndex, versionOffset: versionOffset)
     }

@@ -11,10 +11,22 @@ extension StoreReader {
         static let lookupCost = 4
     }
 
-    /// Restricts a list by row number if so few rows have its tag, author and scopes that reading them all is cheaper
-    /// than finding `wanted` of them in order.
+    /// Restricts a list by row number if few rows have its labels, or else may pass its filter.
     /// - Returns: the FROM clause that the query must then use, or nil if no condition was added.
-    func restrictToLabeledRows(_ parts: inout QueryParts, of query: ListQuery, wanted: Int? = nil) -> String? {
+    func restrictToMatchingRows(
+        _ parts: inout QueryParts, of query: ListQuery, wanted: Int? = nil
+    ) throws(StoreError) -> String? {
+        var found = fewLabeledRows(of: query, wanted: wanted)
+        if found == nil { found = try fewFilteredRows(of: query) }
+        guard let found else { return nil }
+        let array = "[\(found.map { String($0) }.joined(separator: ","))]"
+        parts.require("memories.row IN (SELECT value FROM json_each(?))", .text(array))
+        return "memories NOT INDEXED"
+    }
+
+    /// Returns the rows with a list's tag, author and scopes, if reading them all is cheaper than finding `wanted` of
+    /// them in order.
+    private func fewLabeledRows(of query: ListQuery, wanted: Int?) -> [Int64]? {
         var choices = [query.author, query.agentID].compactMap { $0.map { [RowLabels.author($0)] } }
         if let tag = query.tag { choices.append([RowLabels.tag(tag)]) }
         if let viewingNamespace { choices.append(Visibility(from: viewingNamespace).labels) }
@@ -32,30 +44,15 @@ extension StoreReader {
         // With m matches, a scan visits `wanted × scanned / m` rows, and never more than `scanned`.
         let wanted = wanted.map(Double.init) ?? Double(query.limit) + Double(query.offset)
         let even = min((max(0, wanted) * Double(scanned / Reach.lookupCost)).squareRoot(), Double(Reach.rowsMax))
-        guard let rows = labeledRows(choices, countMax: min(Int(even), scanned / Reach.lookupCost)) else { return nil }
-        return restrict(&parts, to: rows)
+        return labeledRows(choices, countMax: min(Int(even), scanned / Reach.lookupCost))
     }
 
-    /// Restricts a list to the rows that may pass its filter, if they are few.
-    /// - Returns: the FROM clause that the query must then use, or nil if no condition was added.
-    func restrictToFilteredRows(_ parts: inout QueryParts, of query: ListQuery) throws(StoreError) -> String? {
+    private func fewFilteredRows(of query: ListQuery) throws(StoreError) -> [Int64]? {
         guard query.filter != nil else { return nil }
         let directory = index.state.withLock { $0.directory }
         let inReach = RowFilter(query, readable: namespaces, directory: directory).namespaceRows(directory)
-        guard let rows = try rows(possiblyMatching: query.filter, insteadOf: inReach), rows.count <= Reach.rowsMax
-        else { return nil }
-        return restrict(&parts, to: rows)
-    }
-
-    /// The directory, if it has exactly the rows of this reader's snapshot.
-    var exactDirectory: RowDirectory? {
-        index.state.withLock { $0.appliedIndex == appliedIndex ? $0.directory : nil }
-    }
-
-    private func restrict(_ parts: inout QueryParts, to rows: [Int64]) -> String {
-        let array = "[\(rows.map { String($0) }.joined(separator: ","))]"
-        parts.require("memories.row IN (SELECT value FROM json_each(?))", .text(array))
-        return "memories NOT INDEXED"
+        let found = try rows(possiblyMatching: query.filter, insteadOf: inReach)
+        return found.flatMap { $0.count <= Reach.rowsMax ? $0 : nil }
     }
 
     /// Returns the rows that a search may match by its namespaces, scopes and tags in ascending order, or nil if they
