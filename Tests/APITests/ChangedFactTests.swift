@@ -167,14 +167,14 @@ struct ChangedFactTests {
         }
     }
 
-    @Test func `notes on the same subject do not hide a change`() async throws {
+    @Test func `long texts on the same subject do not hide a change`() async throws {
         try await Store.run { store in
-            await store.remember(Self.old, Self.new)
+            let old = "we deploy billing on Tuesdays"
+            await store.remember(old, Self.new)
             for number in 0..<14 {
-                let note = "{'namespace':'web','title':'n\(number)','content':'we deploy on Tuesdays too'}"
-                await store.node.expect(201, "POST memories", note, by: "root")
+                await store.remember(String(repeating: "we deploy on Tuesdays ", count: 30) + "n\(number)")
             }
-            expectSame(await store.recall(Self.old).prefix(2), [Self.new, Self.old + "*"])
+            expectSame(await store.recall(old).prefix(2), [Self.new, old + "*"])
         }
     }
 
