@@ -76,6 +76,14 @@ struct WarningTests {
         #expect(await warning("POST archive/CURRENT/restore").contains("\(old) is outdated"))
     }
 
+    @Test func `a corrected memory that is brought back is not called current`() async {
+        let versions = await send("GET /api/v2/memories/OLD/history")["versions"]
+        let version = versions?.arrayValue?.first?["version"]?.text ?? ""
+        await send("DELETE memories/OLD")
+        let warning = await warning("POST /api/v2/memories/OLD/revert", "{'version':\(version)}")
+        expectSame(warning, "memory \(current) supersedes this text, so agents get that one")
+    }
+
     @Test(arguments: [
         ("DELETE memories/OLD", "{}"), ("POST archive", "{'ids':['CURRENT','OLD']}"),
         ("PUT memories/OLD", "{'priority':3}"), ("PUT memories/CURRENT", "{'content':'2300'}"),

@@ -28,6 +28,8 @@ extension StoreReader {
             "SELECT \(database.changeColumns(before: "NULL")) FROM changes WHERE number BETWEEN ?1 AND ?2",
             [.integer(Change.number(index: index)), .integer(Change.lastNumber(atIndex: index))]
         ) { statement throws(StoreError) in try Change(statement) }
+        // A restored memory brings back the links to it too, whose sources the entry has not written.
+        let written = Set(changes.filter { [.stored, .restored].contains($0.kind) }.map(\.id))
         var visited: Set<String> = []
         for change in changes {
             let isWrite = [.stored, .restored, .linked].contains(change.kind) && change.leftNamespace == nil
@@ -44,7 +46,7 @@ extension StoreReader {
                 guard canSee(memory), change.leftNamespace ?? change.namespace ?? memory.namespace == memory.namespace
                 else { continue }
                 let current = try successors(of: memory, now: now).last
-                if isWrite, current == change.id { found.displaced.append(id) }
+                if isWrite, current == change.id, written.contains(change.id) { found.displaced.append(id) }
                 if !isWrite, current == nil { found.currentAgain.append(id) }
             }
         }
