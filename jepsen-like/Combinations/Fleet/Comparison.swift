@@ -41,7 +41,10 @@ struct Comparison {
     func withReferenceVersions(_ request: Request) -> Request {
         guard let known = request.revertedID.flatMap({ versions[$0] }) else { return request }
         var translated = request
-        translated.body = request.body?["version"].map { ["version": known[$0] ?? $0] }
+        if var body = request.body?.objectValue, let version = body["version"] {
+            body["version"] = known[version] ?? version
+            translated.body = .object(body)
+        }
         translated.headers = request.headers.map { name, value in
             (name, known.first { "\"\($0.key.text)\"" == value }.map { "\"\($0.value.text)\"" } ?? value)
         }
