@@ -237,17 +237,20 @@ class Erasure(Store):
         self.fill()
         result = self.client("officer", "admin", "users/ann/**").erase_user("ann", wait_secs=60)
         self.assertEqual((result.ids, result.records), ([self.ids["ann"]], 1))
-        self.assertEqual((result.complete, result.warning), (True, None))
+        self.assertTrue(result.complete)
+        self.assertNotIn("users/", result.warning)
         self.assertEqual(self.left(), (["users/Ann", "users/anna"], ["Ann", "anna"]))
         self.sandbox.environment["MNEME_API_KEY"] = self.key("officer", "admin", "users/**")
         self.sandbox.run("erase", "--namespace=users/anna", "--yes")
         self.assertEqual(self.left(), (["users/Ann"], ["Ann"]))
 
-    def test_a_key_says_which_adapters_it_could_not_search(self):
+    def test_a_key_says_which_adapters_it_could_not_search_whether_they_are_used_or_not(self):
+        officer = self.client("officer", "admin", "users/**")
+        if_unused = officer.erase_user("ann", wait_secs=60).warning
         self.db.records.put(["langgraph", "store", "users", "ann"], "k", "hers")
-        self.db.remember("hers", namespace="users/ann")
-        warning = self.client("officer", "admin", "users/**").erase_user("ann", wait_secs=60).warning
+        warning = officer.erase_user("ann", wait_secs=60).warning
         self.assertRegex(warning, "not searched.*langgraph/store")
+        self.assertEqual(warning, if_unused)
 
     def test_a_memory_that_moved_beyond_the_key_is_named(self):
         self.fill()

@@ -34,7 +34,7 @@ public struct SimilarPlaces: Sendable {
             warnings.append(
                 "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed.")
         }
-        let unreadable = try reader.unreadableAdapterRoots(ofUserAt: root)
+        let unreadable = reader.unreadableAdapterRoots(ofUserAt: root)
         if !unreadable.isEmpty {
             warnings.append("not searched, because the key may not read there: \(unreadable.joined(separator: ", ")).")
         }

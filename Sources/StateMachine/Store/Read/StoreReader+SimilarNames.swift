@@ -112,15 +112,13 @@ extension StoreReader {
         return found
     }
 
-    /// Returns the adapters' roots that are in use and may have the user of `users/ID`, but that cannot be read.
-    public func unreadableAdapterRoots(ofUserAt root: String) throws(StoreError) -> [String] {
+    /// Returns the adapters' roots that may have the user of `users/ID`, but that cannot be read.
+    ///
+    /// It includes the empty ones, because the reader must not learn which are in use.
+    public func unreadableAdapterRoots(ofUserAt root: String) -> [String] {
         guard Self.userID(of: root) != nil else { return [] }
-        var found: [String] = []
-        for space in [["anthropic", "memory"], Self.threadRoot, ["langgraph", "store"]].map({ RecordSpace($0) })
-        where !canRead(space.namespace) {
-            if try size(ofSpacesBelow: space).records > 0 { found.append(space.namespace) }
-        }
-        return found
+        let roots = [["anthropic", "memory"], Self.threadRoot, ["langgraph", "store"]]
+        return roots.map { RecordSpace($0).namespace }.filter { !canRead($0) }
     }
 
     /// Returns LangGraph's threads with a checkpoint whose `user_id` spells the root or its last part.
