@@ -61,15 +61,14 @@ extension ApplyContext {
     /// Returns the links that the current revert takes back.
     private func links(revertedWith id: String, in table: Table) throws(StoreError) -> [ImportedLink] {
         guard meta.has(.revertTakesBackLinks), let old = try revertedState(of: id) else { return [] }
-        return try links(of: id, in: table).filter { link in
-            link.key.sourceID.hasSameBytes(as: id) && link.key.relation.hasSameBytes(as: SuccessorChains.relation)
-                && link.observedBy.hasSameBytes(as: Self.writeMark) && link.validUntil == nil
-                && Timestamp.isLater(link.createdAt ?? "", than: old.updatedAt)
-        }
+        return try links(of: id, in: table).filter { $0.isMade(byWriteOf: id) && $0.isNewer(than: old) }
     }
 
     /// Removes those links. One that a write has only renewed gets the date of the restored text.
-    func takeBackLinks(of id: String, at: String) throws(StoreError) {
+    /// - Returns: the removed links.
+    @discardableResult
+    func takeBackLinks(of id: String, at: String) throws(StoreError) -> [ImportedLink] {
+        var removed: [ImportedLink] = []
         for table in [Table.links, .archivedLinks] {
             for var link in try links(revertedWith: id, in: table) {
                 if let first = link.validFrom, first != link.createdAt {
@@ -77,48 +76,31 @@ extension ApplyContext {
                     if link.createdAt == first { link.observedBy = nil }
                     try update(table, link.values)
                     if table.number == Table.links.number { try recordNewDate(of: link.key) }
-                } else if try !leadsToLaterCorrection(link.key, at: at), try !unlink(link.key) {
-                    try remove(table, key: link.key.values)
+                } else if try !leadsToLaterCorrection(link.key, at: at) {
+                    if try !unlink(link.key) { try remove(table, key: link.key.values) }
+                    removed.append(link)
                 }
             }
         }
+        return removed
     }
 
-    /// Returns the memories that the restored version had displaced, until a revert took that back.
-    private func displaced(byRevertedTextOf id: String) throws(StoreError) -> [Memory] {
+    /// Returns the memories that the restored version had displaced, unless they have been corrected since.
+    private func displaced(byRevertedTextOf id: String, at: String) throws(StoreError) -> [Memory] {
         guard meta.has(.revertRestoresLinks), let old = try revertedState(of: id) else { return [] }
-        let kinds = "\(ChangeKind.linked.rawValue), \(ChangeKind.unlinked.rawValue)"
-        let isOfSuccession = "kind IN (\(kinds)) AND detail = '\(SuccessorChains.relation)'"
-        var linkChanges: [Change] = []
-        for number in try changeNumbers(of: id, where: isOfSuccession) {
-            if let change = try change(number) { linkChanges.append(change) }
-        }
         var found: [Memory] = []
-        for removal in linkChanges where removal.kind == .unlinked {
-            let ofLink = linkChanges.filter { $0.other.hasSameBytes(as: removal.other) }
-            let isStillRemoved = ofLink.last?.number == removal.number
-            let existedThen = ofLink.last { $0.version <= old.version }?.kind == .linked
-            guard isStillRemoved, existedThen, try isPartOfRevert(removal) else { continue }
-            guard let target = try visibleMemory(id: removal.other ?? "")?.memory else { continue }
-            if try mayChange(memoryWithID: target.id) { found.append(target) }
+        for link in try keptLinks(since: old) where link.isMade(byWriteOf: id) && !link.isNewer(than: old) {
+            guard try validity(of: link.key) == nil, try mayChange(memoryWithID: link.key.targetID) else { continue }
+            guard let target = try visibleMemory(id: link.key.targetID)?.memory else { continue }
+            if try successors(of: target, at: at).isEmpty { found.append(target) }
         }
         return found
     }
 
-    /// Only a revert removes a link in the entry that stores its source.
-    private func isPartOfRevert(_ removal: Change) throws(StoreError) -> Bool {
-        let write = try database.lastWrite(of: removal.id, through: removal.version)
-        return write?.kind == .stored && write?.version == removal.version
-    }
-
-    /// Links the restored text again, with its own date, so that a later correction still wins.
-    func restoreLinks(of memory: Memory) throws(StoreError) {
-        for target in try displaced(byRevertedTextOf: memory.id) {
-            let key = LinkKey(sourceID: memory.id, targetID: target.id, relation: SuccessorChains.relation)
-            let date = try dateOfRevertedText(of: memory.id)
-            var link = ImportedLink(key: key, createdAt: date, validFrom: date)
-            link.observedBy = Self.writeMark
-            _ = try linkIfAbsent(link, at: memory.updatedAt)
+    /// Makes the restored text current again, with the links that an earlier revert has taken back.
+    func restoreLinks(ofReverted memory: Memory) throws(StoreError) {
+        for target in try displaced(byRevertedTextOf: memory.id, at: memory.updatedAt) {
+            try link(written: memory, superseding: target.id)
         }
     }
 
@@ -156,7 +138,7 @@ extension ApplyContext {
             else { continue }
             all = try all.and(evaluate(superseding: target))
         }
-        for target in try displaced(byRevertedTextOf: memory.id)
+        for target in try displaced(byRevertedTextOf: memory.id, at: update.at)
         where target.namespace.hasSameBytes(as: moved.namespace) {
             all = try all.and(evaluate(superseding: target))
         }
@@ -167,4 +149,14 @@ extension ApplyContext {
 extension UpdateCommand {
     /// Whether it changes the text. Clients also send back the text that they have read.
     func rewrites(_ memory: Memory) -> Bool { content?.hasSameBytes(as: memory.content) == false }
+}
+
+extension ImportedLink {
+    /// Whether a write of that memory made this link, and the link still holds.
+    fileprivate func isMade(byWriteOf id: String) -> Bool {
+        key.sourceID.hasSameBytes(as: id) && key.relation.hasSameBytes(as: SuccessorChains.relation)
+            && observedBy.hasSameBytes(as: ApplyContext.writeMark) && validUntil == nil
+    }
+
+    fileprivate func isNewer(than state: Memory) -> Bool { Timestamp.isLater(createdAt ?? "", than: state.updatedAt) }
 }

@@ -60,6 +60,7 @@ extension ApplyContext {
             if let other = live == nil ? try archivedRow(otherID)?.memory : live {
                 if mayChange(other.namespace) { try put(table, row.values) }
             } else if let deletion = try database.lastWrite(of: otherID) {
+                // The other end is deleted too. It gets the link, so that the order of two reverts does not matter.
                 try keep(row, with: deletion)
             }
         }
@@ -73,7 +74,7 @@ extension ApplyContext {
             let kept = try database.keptState(removal.number)
         else { return [] }
         let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: removal) }
-        return rows.linkKeys
+        return rows.links.map(\.key)
     }
 
     package func aliases(deletedBy change: Change) throws(StoreError) -> Set<String> {
@@ -81,15 +82,30 @@ extension ApplyContext {
         return Set(rows.filter { $0.tableNumber == Table.aliases.number }.map { $0.values[1].asText })
     }
 
-    /// Passes a link on to its other end, which is deleted too, so that the order of two reverts does not matter.
-    private func keep(_ row: DependentRow, with deletion: Change) throws(StoreError) {
-        guard let kept = try database.keptState(deletion.number), mayChange(kept.memory.namespace) else { return }
+    /// Keeps the links that a revert has taken back with the version that it has replaced.
+    func keep(_ links: [ImportedLink], withLastWriteOf id: String) throws(StoreError) {
+        guard !links.isEmpty, meta.has(.revertRestoresLinks), let revert = try database.lastWrite(of: id) else { return }
+        for link in links { try keep(DependentRow(.archivedLinks, link.values), with: revert) }
+    }
+
+    /// Returns the links that were kept with this version of a memory, or with a later one.
+    func keptLinks(since state: Memory) throws(StoreError) -> [ImportedLink] {
+        let first = try database.firstChange(of: state.id, fromVersion: state.version + 1)
+        var found: [ImportedLink] = []
+        for number in try changeNumbers(of: state.id) where number >= first {
+            found += try database.keptState(number)?.rows?.links ?? []
+        }
+        return found
+    }
+
+    private func keep(_ row: DependentRow, with change: Change) throws(StoreError) {
+        guard let kept = try database.keptState(change.number), mayChange(kept.memory.namespace) else { return }
         var before = ByteWriter(capacity: kept.byteCount + 256)
         OutcomeCodec.write(kept.memory, to: &before)
-        let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: deletion) }
+        let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: change) }
         before.bodies(rows.filter { $0 != row } + [row])
-        try update(Table.changes.view(key: ["number"], ["before"]), [.integer(deletion.number), .blob(before.bytes)])
-        countText(bytes: Int64(before.bytes.count - kept.byteCount), in: Self.usageKey(deletion.namespace))
+        try update(Table.changes.view(key: ["number"], ["before"]), [.integer(change.number), .blob(before.bytes)])
+        countText(bytes: Int64(before.bytes.count - kept.byteCount), in: Self.usageKey(change.namespace))
     }
 
     /// Returns the links of a memory that was deleted below feature level 13. The stream does not have their validity,
@@ -110,7 +126,7 @@ extension ApplyContext {
 extension Database {
     /// Returns the links that a deletion took with its memory, from feature level 13 on.
     package func keptLinks(ofChange number: Int64) throws(StoreError) -> [LinkKey] {
-        try keptState(number)?.rows?.linkKeys ?? []
+        try keptState(number)?.rows?.links.map(\.key) ?? []
     }
 
     fileprivate func keptState(
@@ -130,9 +146,12 @@ extension Database {
 }
 
 extension [MovedItem.Row] {
-    fileprivate var linkKeys: [LinkKey] {
+    fileprivate var links: [ImportedLink] {
         filter { $0.tableNumber == Table.archivedLinks.number }.map { row in
-            LinkKey(sourceID: row.values[0].asText, targetID: row.values[1].asText, relation: row.values[2].asText)
+            let texts = row.values.map { $0 == .null ? nil : $0.asText }
+            let key = LinkKey(sourceID: texts[0] ?? "", targetID: texts[1] ?? "", relation: texts[2] ?? "")
+            return ImportedLink(
+                key: key, createdAt: texts[3], validFrom: texts[4], validUntil: texts[5], observedBy: texts[6])
         }
     }
 }

@@ -40,6 +40,19 @@ class Corrections(Team):
         self.call("POST", f"/api/v2/memories/{old}/revert", {"version": third})
         self.assertEqual(self.current(), ["Her address is 2 Quay Road"])
 
+    def test_each_version_that_a_revert_made_comes_back_as_it_was(self):
+        old = self.remember(OLD)["id"]
+        self.correct(old, NEW)
+        self.call("PUT", f"/api/v1/memories/{old}", {"content": "Her address is 1 Mill Lane"})
+        third, first = (row["version"] for row in self.call("GET", f"/api/v2/memories/{old}/history")["versions"])
+        made = []
+        for version in first, third:
+            self.call("POST", f"/api/v2/memories/{old}/revert", {"version": version})
+            made.append((self.call("GET", f"/api/v2/memories/{old}/history")["versions"][0]["version"], self.current()))
+        for version, current in made * 2:
+            self.call("POST", f"/api/v2/memories/{old}/revert", {"version": version})
+            self.assertEqual(self.current(), current)
+
     def test_only_a_single_remember_says_a_corrected_text_anew(self):
         old = self.remember(OLD)["id"]
         self.correct(old, NEW)

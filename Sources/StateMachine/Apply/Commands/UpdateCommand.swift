@@ -169,13 +169,14 @@ extension ApplyContext {
             isConfirmed: command.restates || updated.priority > existing.memory.priority)
         updated.version = version
         updated = try sealed(updated, over: existing.memory)
-        try takeBackLinks(of: updated.id, at: command.at)
-        try restoreLinks(of: updated)
+        let takenBack = try takeBackLinks(of: updated.id, at: command.at)
         if command.rewrites(existing.memory) {
             try write(current: &updated, over: existing, at: command.at, setsExpiry: isExpiryExplicit)
         } else {
             try write(updated, over: existing)
         }
+        try keep(takenBack, withLastWriteOf: updated.id)
+        try restoreLinks(ofReverted: updated)
         if !updated.namespace.hasSameBytes(as: existing.memory.namespace) { try detachArchivedText(from: updated) }
         // This follows the write, whose change records whether the earlier expiry was explicit.
         if isExpiryExplicit { try recordExplicitExpiry(updated) }
