@@ -7,6 +7,8 @@ extension ApplyContext {
     func insert(_ table: Table, _ values: [Value]) throws(StoreError) {
         try run(table.insertSQL, on: table, values)
         digest.add(.rowWritten, table, values)
+        let isLink = table.number == Table.links.number || table.number == Table.archivedLinks.number
+        if isLink, values[2].asText == SuccessorChains.relation { changes.append(.superseded(id: values[1].asText)) }
     }
 
     /// Updates a row, which must already exist.

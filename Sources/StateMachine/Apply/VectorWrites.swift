@@ -13,6 +13,8 @@ package enum RowChange {
     /// The row's text was indexed and has this many words. The count is 0 for the old index, which does not count
     /// words.
     case measured(row: Int64, words: Int)
+    /// A `supersedes` link to this id was stored.
+    case superseded(id: String)
     /// A record with a text was put. The row is its `VectorRow`, which the row directory does not hold.
     case recordText(row: Int64)
     case removed(row: Int64)

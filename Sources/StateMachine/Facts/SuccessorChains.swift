@@ -69,6 +69,15 @@ package struct SuccessorChains {
         return positions
     }
 
+    /// Returns every id to which a `supersedes` link points.
+    package static func targets(_ database: Database) throws(StoreError) -> [String] {
+        let sql = """
+            SELECT target_id FROM links WHERE relation = ?1
+            UNION ALL SELECT target_id FROM archived_links WHERE relation = ?1
+            """
+        return try database.rows(sql, [.text(relation)]) { $0.text(0) }
+    }
+
     private static let liveLinkSQL = "SELECT 1 FROM links WHERE target_id = ?1 AND relation = '\(relation)'"
     private static let anyLinkSQL =
         "\(liveLinkSQL) UNION ALL SELECT 1 FROM archived_links WHERE target_id = ?1 AND relation = '\(relation)'"

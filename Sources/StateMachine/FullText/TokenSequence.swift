@@ -46,6 +46,10 @@ package struct TokenSequence: Sendable {
         self.init([row.text(0), row.text(1), row.text(2)], segmenter)
     }
 
+    package init(_ memory: Memory, _ segmenter: TextSegmenter) {
+        self.init([memory.title, memory.content, TagsText.encode(memory.tags)], segmenter)
+    }
+
     /// Hashes a token with the process's secret key, so that no writer can make two tokens collide.
     ///
     /// Only the stem is hashed, and the ending is numbered. The regular forms of most English words therefore differ

@@ -84,7 +84,9 @@ extension ApplyContext {
 
     /// Keeps the links that a revert has taken back with the version that it has replaced.
     func keep(_ links: [ImportedLink], withLastWriteOf id: String) throws(StoreError) {
-        guard !links.isEmpty, meta.has(.revertRestoresLinks), let revert = try database.lastWrite(of: id) else { return }
+        guard !links.isEmpty, meta.has(.revertRestoresLinks), let revert = try database.lastWrite(of: id) else {
+            return
+        }
         for link in links { try keep(DependentRow(.archivedLinks, link.values), with: revert) }
     }
 

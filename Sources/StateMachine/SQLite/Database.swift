@@ -27,6 +27,9 @@ package final class Database {
         didSet { if schemaVersion != oldValue { statements.removeAll() } }
     }
 
+    /// Runs once, before the next SQL. A read that may need none begins its transaction here.
+    package var beforeFirstUse: (() throws(StoreError) -> Void)?
+
     /// Maximum size of the statement cache. Queries are built from a few fixed parts, so it is not reached in practice.
     private static let statementsMax = 256
     package static let busyMilliseconds: Int32 = 5_000
@@ -128,12 +131,14 @@ package final class Database {
 
     /// Runs SQL that has no parameters, and discards any result rows.
     package func execute(_ sql: String) throws(StoreError) {
+        try beforeFirstUse.take()?()
         let code = sqlite3_exec(handle, sql, nil, nil, nil)
         guard code == SQLITE_OK else { throw Database.error(handle, doing: "run \(Statement.short(sql))") }
     }
 
     /// Returns the prepared statement for `sql`, cached per connection. The caller must reset it after use.
     package func statement(_ sql: String) throws(StoreError) -> Statement {
+        try beforeFirstUse.take()?()
         if let known = statements[sql] { return known }
         if statements.count >= Database.statementsMax { statements.removeAll() }
         var adapted = has(.accessesAreSeparate) ? sql : withAbsentTablesEmpty(AccessCounts.withoutTable(sql))

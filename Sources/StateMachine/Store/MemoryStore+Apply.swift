@@ -195,7 +195,7 @@ extension MemoryStore {
         try writer.commit(flushesText: flushesText)
         let applied = writer.context.meta.applied.index
         let changes = writer.context.takeChanges()
-        if isReadable() { index.apply(changes, appliedIndex: applied) }
+        if isReadable() { index.apply(changes, meta: writer.context.meta) }
         recordCommit(through: applied)
     }
 

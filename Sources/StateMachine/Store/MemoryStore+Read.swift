@@ -45,7 +45,7 @@ extension MemoryStore {
         with loan: ReaderPool.Loan, through acknowledged: UInt64, until interruption: ReadInterruption?,
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
-        try read(with: loan, until: interruption) { (snapshot) throws(StoreError) -> Result? in
+        try read(with: loan, until: interruption, mayNeedNoSQL: true) { (snapshot) throws(StoreError) -> Result? in
             // Scores depend on the word counts of all namespaces.
             guard var reader = snapshot.countingEntries(through: acknowledged) else { return .none }
             reader.reflectedIndex = max(reader.appliedIndex, acknowledged)
@@ -113,34 +113,28 @@ extension MemoryStore {
         return try pool.borrowIdle(after: writerLock.committedIndex)
     }
 
+    /// - Parameter mayNeedNoSQL: whether to begin the transaction only when `body` needs it. `body` then runs again if
+    ///   there has been a commit in the meantime.
     private func read<Result>(
-        with loan: ReaderPool.Loan, until interruption: ReadInterruption?,
+        with loan: ReaderPool.Loan, until interruption: ReadInterruption?, mayNeedNoSQL: Bool = false,
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         defer { pool.checkIn(loan) }
-        let database = loan.connection.database
-        try database.statement("BEGIN").run()
-        do throws(StoreError) {
-            var reader = try StoreReader(loan.connection, index: loan.index, published: publishedFleet)
-            guard reader.appliedIndex >= loan.committedIndex else {
+        let connection = loan.connection
+        func run(at meta: Meta) throws(StoreError) -> Result {
+            guard meta.applied.index >= loan.committedIndex else {
                 throw StoreError(
-                    doing: "read \(database.path)",
-                    message: "it is at index \(reader.appliedIndex), although \(loan.committedIndex) was committed",
+                    doing: "read \(connection.database.path)",
+                    message: "it is at index \(meta.applied.index), although \(loan.committedIndex) was committed",
                     sqliteCode: SQLITE_CORRUPT)
             }
+            var reader = try StoreReader(connection, meta: meta, index: loan.index, published: publishedFleet)
             reader.loan = loan
-            let result = try reader.run(until: interruption, body)
-            if !loan.connection.isPinned { try database.statement("COMMIT").run() }
-            continueLoading(loan.index.statistics)
-            return result
-        } catch {
-            do {
-                try database.statement("ROLLBACK").run()
-            } catch let second {
-                throw StoreError(
-                    doing: error.doing, message: "\(error.message); then \(second)", sqliteCode: error.sqliteCode)
-            }
-            throw error
+            return try reader.run(until: interruption, body)
         }
+        let known = loan.index.state.withLock { mayNeedNoSQL && $0.appliedIndex >= loan.committedIndex ? $0.meta : nil }
+        let result = try connection.inTransaction(expecting: known, run)
+        continueLoading(loan.index.statistics)
+        return result
     }
 }

@@ -97,10 +97,12 @@ extension MemoryStore {
         _ contents: RecallContents, _ options: StoreOptions, indexingJob: VectorIndexingJob?
     ) -> RecallIndex {
         guard let indexingJob, contents.isLoaded else {
-            return RecallIndex(contents, textCacheBytes: options.textCacheBytes)
+            return RecallIndex(contents, textCacheBytes: options.textCacheBytes, imageBytes: options.imageBytes)
         }
         let signal = indexingJob.signal
-        let index = RecallIndex(contents, textCacheBytes: options.textCacheBytes) { signal.notify() }
+        let index = RecallIndex(contents, textCacheBytes: options.textCacheBytes, imageBytes: options.imageBytes) {
+            signal.notify()
+        }
         indexingJob.serve(index)
         return index
     }

@@ -43,7 +43,7 @@ extension MemoryStore {
             try RecallContents(database, models.map { .init(model: $0) }, appliedIndex: applied().index))
         let tags: [String?] = models.isEmpty ? [nil] : models.map(\.tag)
         for tag in tags { found += index.view(of: tag).differences(from: fresh.view(of: tag)) }
-        return found
+        return try found + index.imageDifferences(from: database)
     }
 
     /// Returns the SHA-256 of every row of every replicated table, in key order. The rolling digest covers the changes

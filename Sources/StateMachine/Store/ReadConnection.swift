@@ -24,6 +24,50 @@ final class ReadConnection {
         else { throw Database.error(database.handle, doing: "configure \(database.path)") }
     }
 
+    /// Runs `body` on one committed state, which it gets the table `meta` of.
+    /// - Parameter expected: that of the latest commit, if the transaction should begin only with the first SQL of `body`.
+    ///   If the database has another state by then, `body` runs again.
+    func inTransaction<Result>(
+        expecting expected: Meta?, _ body: (Meta) throws(StoreError) -> Result
+    ) throws(StoreError) -> Result {
+        do throws(StoreError) {
+            let result = if let expected { try deferringBegin(at: expected, body) } else { try body(begin()) }
+            if !isPinned, isInTransaction { try database.statement("COMMIT").run() }
+            return result
+        } catch {
+            do {
+                if isInTransaction { try database.statement("ROLLBACK").run() }
+            } catch let second {
+                throw StoreError(
+                    doing: error.doing, message: "\(error.message); then \(second)", sqliteCode: error.sqliteCode)
+            }
+            throw error
+        }
+    }
+
+    var isInTransaction: Bool { sqlite3_get_autocommit(database.handle) == 0 }
+
+    private func begin() throws(StoreError) -> Meta {
+        try database.statement("BEGIN").run()
+        return try Meta.read(database)
+    }
+
+    private func deferringBegin<Result>(
+        at expected: Meta, _ body: (Meta) throws(StoreError) -> Result
+    ) throws(StoreError) -> Result {
+        var other: Meta?
+        database.beforeFirstUse = { [self] () throws(StoreError) in
+            let found = try begin()
+            guard found.applied.index != expected.applied.index else { return }
+            other = found
+            throw StoreError(doing: "read", message: "the state has changed")
+        }
+        defer { database.beforeFirstUse = nil }
+        let attempt = Swift.Result { () throws(StoreError) in try body(expected) }
+        if let other { return try body(other) }
+        return try attempt.get()
+    }
+
     /// Returns the tail of the open read transaction.
     func textTail() throws(StoreError) -> TextTail {
         if let currentTail { return currentTail }

@@ -19,7 +19,9 @@ public struct StoreOptions: Hashable, Sendable {
     public var openEntriesMax = 2_048
     /// Maximum memory for the tokens of scanned rows (half), posting lists (a third) and word counts; 0 keeps none.
     public var textCacheBytes = 96 << 20
-    /// Whether a thread fills those caches. Otherwise only recalls do, which is slow but deterministic.
+    /// Maximum memory for the images of namespaces; 0 keeps none.
+    public var imageBytes = 64 << 20
+    /// Whether a thread fills the text caches. Otherwise only recalls do, which is slow but deterministic.
     public var loadsTextsInBackground = false
     /// From this many memories on, `preloadCaches` starts that thread before a recall has missed them.
     var preloadRowsMin = 20_000

@@ -33,8 +33,11 @@ public final class VectorReader {
     }
 
     /// See `VectorIndex.vector(slot:)`.
-    public func vector(slot: Int) -> [Float]? {
-        load(slot).map { Array(UnsafeBufferPointer(start: $0, count: dimension)) }
+    public func vector(slot: Int) -> [Float]? { withVector(slot: slot) { Array($0) } }
+
+    /// Passes that vector to `body`, which must not use this reader.
+    public func withVector<Result>(slot: Int, _ body: (UnsafeBufferPointer<Float>) -> Result) -> Result? {
+        load(slot).map { body(UnsafeBufferPointer(start: $0, count: dimension)) }
     }
 
     /// Returns the dot product of a query and a slot's vector.

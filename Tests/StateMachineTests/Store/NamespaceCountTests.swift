@@ -25,7 +25,9 @@ import Testing
             for matchesSnapshot in [true, false] {
                 if !matchesSnapshot {
                     // The recall index can be ahead of a reader's snapshot.
-                    reader.index.apply([.removed(row: 1)], appliedIndex: reader.appliedIndex + 1)
+                    var later = try Meta.read(reader.database)
+                    later.applied.index += 1
+                    reader.index.apply([.removed(row: 1)], meta: later)
                 }
                 let (all, below) = (try Self.counts(reader, below: nil), try Self.counts(reader, below: "ops"))
                 #expect(all == ["ops": 2, "ops/db": 1, "ops-2": 1, "opsx": 1])

@@ -50,7 +50,7 @@ import struct RaftCore.SplitMix64
         try #require(index.statistics.postingBytes > 0)
         // A record's text has a negative row number, and is in none of these caches.
         let cachedBytes = index.rowTexts.heapBytes
-        index.apply([.removed(row: VectorRow.ofRecord(1))], appliedIndex: test.store.applied().index)
+        index.apply([.removed(row: VectorRow.ofRecord(1))], meta: try test.store.withWriteConnection(Meta.read))
         #expect(index.rowTexts.heapBytes == cachedBytes)
 
         try test.apply(ids.dropFirst().map { envelope(.delete(DeleteCommand(id: $0))) })

@@ -5,8 +5,8 @@ import Simulator
 
 /// Checks a history of writes and recalls on a store that leaves transactions open.
 ///
-/// A second store commits every entry. Each recall must give the same result and log index on both, so it has seen
-/// every write that was acknowledged before it.
+/// A second store commits every entry, and keeps no images of namespaces. Each recall must give the same result and
+/// log index on both, so it has seen every write that was acknowledged before it.
 public struct RecallHistoryRun {
     /// Ancestors, descendants, a name that only shares a prefix, and two spellings of one name.
     private static let namespaces = ["global", "a", "a/b", "a/b/c", "ab", "d/e", "f", "caf\u{E9}", "cafe\u{301}"]
@@ -17,7 +17,8 @@ public struct RecallHistoryRun {
         func logit(of later: String, replacing earlier: String) -> Float { Float(later.count - earlier.count) }
     }
 
-    private let store: MemoryStore
+    private let host: MemoryStoreHost
+    private var store: MemoryStore
     private let reference: MemoryStore
     private var random: SplitMix64
     private var index: UInt64 = 0
@@ -28,7 +29,11 @@ public struct RecallHistoryRun {
     public init(seed: UInt64) throws {
         var options = MemoryStoreHost.options
         options.walCheckpointBytes = StoreOptions().walCheckpointBytes
-        store = try MemoryStoreHost(disk: MemoryDisk(), seed: seed, options: options).openStore().store
+        // With the smaller budget, an image holds only a few rows.
+        if seed % 2 == 0 { options.imageBytes = 256 << 10 }
+        host = MemoryStoreHost(disk: MemoryDisk(), seed: seed, options: options)
+        store = try host.openStore().store
+        options.imageBytes = 0
         reference = try MemoryStoreHost(disk: MemoryDisk(), seed: seed, options: options).openStore().store
         random = SplitMix64(seed: seed)
     }
@@ -36,14 +41,21 @@ public struct RecallHistoryRun {
     /// Returns a description of the first wrong recall, or nil.
     public mutating func perform(steps: Int = 300) throws -> String? {
         try apply([1], as: .configuration(featureLevel: FeatureLevel.max))
-        for _ in 0..<steps {
+        for step in 1...steps {
+            if step % 120 == 0 { try restart() }
             if random.next(below: 2) == 0 {
                 try write()
             } else if let finding = try recall() {
                 return finding
             }
         }
-        return nil
+        return try store.problems().first
+    }
+
+    private mutating func restart() throws {
+        try store.endTransaction()
+        store.close()
+        store = try host.openStore().store
     }
 
     /// Each entry takes one second.
@@ -67,7 +79,7 @@ public struct RecallHistoryRun {
     private mutating func command(in namespace: String) throws -> Command {
         guard !memories.isEmpty else { return .store(newMemory(in: namespace)) }
         let (id, home) = random.pick(memories)
-        switch random.next(below: 18) {
+        switch random.next(below: 20) {
         case 0, 1: return .update(UpdateCommand(id: id, content: text(), at: now))
         case 2, 3: return .update(UpdateCommand(id: id, namespace: namespace, at: now))
         case 4:
@@ -83,6 +95,10 @@ public struct RecallHistoryRun {
             let digest = TextDigest(title: memory?.title ?? "", content: memory?.content ?? "")
             let item = SetPassagesCommand.Item(id: id, text: digest, vectors: [vector()])
             return .setPassages(SetPassagesCommand(model: StoreWorkload.model.tag, items: [item]))
+        case 12: return .erase(EraseCommand(id: id))
+        case 13:
+            let scope = random.pick(["private", "team", "collective"])
+            return .update(UpdateCommand(id: id, metadata: #"{"scope":"\#(scope)"}"#, at: now))
         default:
             let action = GovernedCommand.Action.store(newMemory(in: namespace))
             return .governed(GovernedCommand(action: action, caller: "ada", pendingID: "pending-\(index)", at: now))
@@ -114,6 +130,8 @@ public struct RecallHistoryRun {
         var query = RecallQuery(context: text(), namespace: random.pick(Self.namespaces + ["d", nil]))
         query.reach = random.pick([.ancestors, .ancestors, .exact, .subtree, .project])
         if random.next(below: 2) == 0 { query.vector = vector() }
+        query.asAgent = random.pick([nil, nil, nil, "a/b"])
+        query.tier = random.pick([nil, nil, nil, nil, .mid])
         query.minScore = random.pick([nil, nil, RecallQuery.usualMinScore])
         query.wantsLaterFacts = random.pick([nil, nil, true, false])
         let patterns: [String]? = random.pick([nil, nil, nil, ["a/**"], ["f", query.namespace ?? "ab"]])

@@ -60,7 +60,7 @@ enum StoreRunMutants {
     }
 }
 
-/// Mutants that let a recall miss an acknowledged write in an open transaction.
+/// Mutants that let a recall miss an acknowledged write, in an open transaction or in an image.
 enum RecallHistoryMutants {
     /// Returns whether the control passed, and every mutant was detected in at least nine of ten attempts.
     static func hunt(attempts: Int) throws -> Bool {
@@ -72,7 +72,7 @@ enum RecallHistoryMutants {
             print("the recall history of seed \(seed) is wrong without a mutant")
             return false
         }
-        return try (116...119).map {
+        return try (Array(116...119) + [195]).map {
             try StoreMutant.hunt($0, breaking: "recall history", attempts: attempts, isFound: isWrong)
         }.allSatisfy { $0 }
     }

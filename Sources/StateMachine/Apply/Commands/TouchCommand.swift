@@ -108,7 +108,7 @@ extension ApplyContext {
         after.updatedAt = later(after.updatedAt, than: before.updatedAt)
         let memory = try memory(id: id)?.memory
         let detail = meta.has(.history) ? Change.promotedByRecall : nil
-        try record(.stored, id: id, other: memory?.namespace, detail: detail, before: memory)
+        try record(.stored, id: id, other: memory?.namespace, detail: detail, before: memory, subject: memory)
     }
 
     private func touchable(id: String) throws(StoreError) -> TouchTarget? {
@@ -153,6 +153,16 @@ package struct TouchedColumns: Hashable {
     package var updatedAt: String
     var lastAccessedAt: String
     package var expiresAt: String?
+
+    package func copy(to memory: inout Memory) {
+        memory.tier = tier
+        memory.priority = Int(priority)
+        memory.accessCount = Int(accessCount)
+        memory.version = version
+        memory.updatedAt = updatedAt
+        memory.lastAccessedAt = lastAccessedAt
+        memory.expiresAt = expiresAt
+    }
 }
 
 /// Computes the effect of a recall on one row (access count, TTL extension, promotion, priority), without database

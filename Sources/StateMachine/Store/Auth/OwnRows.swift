@@ -9,7 +9,7 @@ extension StoreReader {
     /// - Returns: nil if the reader may read all rows.
     func ownRows() throws(StoreError) -> ScopedRank.Rows? {
         guard let namespaces else { return nil }
-        let directory = index.view().directory
+        let directory = index.state.withLock { $0.directory }
         let filter = RowFilter(namespaces, directory: directory)
         let count = filter.namespaceRows(directory) ?? 0
         // Sample the newest rows of each namespace, in proportion to its row count.

@@ -33,6 +33,8 @@ public struct StoreReader {
     var basis: RankingBasis?
     /// The edits after the snapshot that word counts include. See `countingEntries(through:)`.
     var uncommittedEdits: [TextEdits] = []
+    /// The images of all namespaces that the running recall may match, or nil. See `withImages(for:)`.
+    var images: [NamespaceImage]?
     /// Tests turn this off to compare the plans for few rows with the general ones.
     var plansForFewRows = true
     /// nil when this state cannot be pinned.
@@ -43,11 +45,10 @@ public struct StoreReader {
     /// Maximum number of rows in one result, regardless of the requested limit.
     public static let limitMax = 10_000
 
-    init(_ connection: ReadConnection, index: RecallIndex, published: PublishedFleet) throws(StoreError) {
+    init(_ connection: ReadConnection, meta: Meta, index: RecallIndex, published: PublishedFleet) throws(StoreError) {
         let database = connection.database
         self.connection = connection
         self.index = index
-        let meta = try Meta.read(database)
         self.appliedIndex = meta.applied.index
         self.reflectedIndex = meta.applied.index
         self.allocatedRowCount = meta.nextRow - 1
@@ -171,6 +172,7 @@ public struct StoreReader {
     }
 
     func memoryIfPresent(row: Int64) throws(StoreError) -> Memory? {
+        if let memory = imagedMemory(row: row) { return memory }
         let sql = "SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1"
         return try database.row(sql, [.integer(row)]) { MemoryRow($0).memory }
     }

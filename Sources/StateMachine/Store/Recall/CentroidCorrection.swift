@@ -35,19 +35,21 @@ struct CentroidCorrection: Codable {
     ///   - isMultilingual: whether the embedding model is multilingual.
     /// - Returns: nil if there are too few rows or their centroid is zero.
     init?(of nearest: ArraySlice<NearRow>, _ view: RecallView, isMultilingual: Bool) {
-        self.init(
-            of: nearest.lazy.compactMap { view.vector($0.row) }, cosines: nearest.map(\.cosine),
-            isMultilingual: isMultilingual)
+        var sum = VectorSum()
+        for near in nearest { view.withVector(of: near.row) { sum.add($0) } }
+        self.init(sum, cosines: nearest.map(\.cosine), isMultilingual: isMultilingual)
     }
 
     /// - Parameter cosines: the similarities of the nearest rows to the query, in descending order.
     init?(of neighbours: some Sequence<[Float]>, cosines: [Float], isMultilingual: Bool) {
-        var sum: [Float] = []
-        var count = 0
-        for vector in neighbours {
-            if count == 0 { sum = vector } else { sum.addElements(of: vector) }
-            count += 1
-        }
+        var sum = VectorSum()
+        for vector in neighbours { vector.withUnsafeBufferPointer { sum.add($0) } }
+        self.init(sum, cosines: cosines, isMultilingual: isMultilingual)
+    }
+
+    private init?(_ total: VectorSum, cosines: [Float], isMultilingual: Bool) {
+        let sum = total.elements
+        let count = total.count
         guard count >= Self.neighboursMin else { return nil }
         medianCosine = Double(cosines[cosines.count / 2])
         let sumLength = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
@@ -64,5 +66,16 @@ struct CentroidCorrection: Codable {
     func correction(cosine: Double, similarityToDirection: Float) -> Double {
         let correction = weight * length * (length - Double(similarityToDirection))
         return min(correction, Self.gainMax, Self.gainPerLead * max(0, cosine - medianCosine))
+    }
+}
+
+private struct VectorSum {
+    private(set) var elements: [Float] = []
+    private(set) var count = 0
+
+    mutating func add(_ vector: UnsafeBufferPointer<Float>) {
+        if count == 0 { elements = Array(repeating: 0, count: vector.count) }
+        count += 1
+        elements.addElements(of: vector)
     }
 }

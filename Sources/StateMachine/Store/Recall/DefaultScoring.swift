@@ -47,7 +47,7 @@ struct DefaultScoring {
         if query.wantsSequence { candidate.previous = view.directory.packed(row)?.previous }
         candidate.parts.textRank = match?.rank
         if let vector {
-            let nearest = view.nearestPassage(of: row, to: vector)
+            let nearest = cosine == nil || centroid != nil ? view.nearestPassage(of: row, to: vector) : nil
             candidate.parts.cosine = (cosine ?? nearest?.cosine).map { Double($0) }
             var corrected = candidate.parts.cosine ?? 0
             if let nearest, let centroid, let centroidDirection,

@@ -52,6 +52,7 @@ struct RecallContents {
         let lengths = try Self.readLengths(database)
         let isShort = { (row: Int64) in lengths[row] ?? 0 <= Self.examinedTokensMax }
         try database.rowPredicate.with(isShort) { () throws(StoreError) in try readRows(database, lengths) }
+        state.supersededHashes = Set(try SuccessorChains.targets(database).map(\.hashValue))
         for source in sources {
             var kept = source.existing
             if source.hasFile, let path = source.path { kept = open(path, source.model) }

@@ -16,6 +16,11 @@ final class RecallIndex: Sendable {
         var models: [ModelVectors] = []
         /// The index of the last log entry reflected in this state.
         var appliedIndex: UInt64 = 0
+        /// The table `meta` at that index, or nil before the first commit.
+        var meta: Meta?
+        var images = NamespaceImages()
+        /// The hash of every id that a `supersedes` link points to, or has pointed to since the index was loaded.
+        var supersededHashes: Set<Int> = []
 
         /// Returns the model's position in `models`, or nil if its vectors are absent, damaged or still being loaded.
         func modelIndex(of tag: String?) -> Int? {
@@ -31,21 +36,25 @@ final class RecallIndex: Sendable {
     let wake: @Sendable () -> Void
 
     /// - Parameter contents: the state loaded from the database.
-    init(_ contents: RecallContents, textCacheBytes: Int = 0, wake: @escaping @Sendable () -> Void = {}) {
+    init(
+        _ contents: RecallContents, textCacheBytes: Int = 0, imageBytes: Int = 0,
+        wake: @escaping @Sendable () -> Void = {}
+    ) {
         self.wake = wake
         statistics = TextStatistics(
             at: contents.state.appliedIndex, bytesMax: textCacheBytes / 6, postingBytesMax: textCacheBytes / 3)
         rowTexts = RowTextCache(bytesMax: textCacheBytes / 2)
         state = Mutex(contents.state)
+        state.withLock { $0.images.bytesMax = imageBytes }
     }
 
     // MARK: the apply queue
 
     /// Applies the row changes of a committed transaction.
-    /// - Parameter appliedIndex: the index of the last entry that these changes come from.
-    func apply(_ changes: [RowChange], appliedIndex: UInt64) {
+    func apply(_ changes: [RowChange], meta: Meta) {
         let hasVectorChanges = state.withLock { state in
-            state.appliedIndex = appliedIndex
+            state.appliedIndex = meta.applied.index
+            state.meta = meta
             let before = state.models.reduce(0) { $0 + $1.unsavedCount }
             for change in changes { apply(change, &state) }
             return state.models.reduce(0) { $0 + $1.unsavedCount } > before
@@ -55,6 +64,7 @@ final class RecallIndex: Sendable {
     }
 
     private func apply(_ change: RowChange, _ state: inout State) {
+        state.images.apply(change, state.directory)
         switch change {
         case .written(let row, let memory, let fields):
             let attributes = RowAttributes(memory, fields)
@@ -67,6 +77,7 @@ final class RecallIndex: Sendable {
         case .removed(let row):
             state.directory.remove(row)
             state.labels.set(row, nil, at: state.appliedIndex)
+        case .superseded(let id): state.supersededHashes.insert(id.hashValue)
         case .recordText, .vectors, .vectorsRemoved: break
         }
         for position in state.models.indices { state.models[position].apply(change, state.directory) }
@@ -97,6 +108,12 @@ final class RecallIndex: Sendable {
                 }
             }
         }
+    }
+
+    /// Returns false only if no `supersedes` link points to any of the ids at that index.
+    func mayBeSuperseded(anyOf ids: [String], at index: UInt64) -> Bool {
+        let hashes = ids.map(\.hashValue)
+        return state.withLock { $0.appliedIndex < index || !$0.supersededHashes.isDisjoint(with: hashes) }
     }
 
     /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode.

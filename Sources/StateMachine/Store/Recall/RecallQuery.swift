@@ -106,6 +106,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
 
     /// Whether a word is like `src/app`, `E42`, `--force`, `max_age`, `app.js`, `initialsOf` or `X-Request-Id`.
     private static func isIdentifier(_ word: Substring.UTF8View) -> Bool {
+        if word.allSatisfy(ASCII.isLowercase) { return false }
         if word.contains(UInt8(ascii: "/")) || word.count(where: ASCII.isDigit) >= 2 { return true }
         if word.starts(with: "--".utf8), word.dropFirst(2).first.map(ASCII.isLetter) == true { return true }
         let start = word.drop { !ASCII.isAlphanumeric($0) }

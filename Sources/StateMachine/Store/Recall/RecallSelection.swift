@@ -4,12 +4,14 @@
 // reranker must score the text that matched, not a correction that may share no word with the query.
 
 extension StoreReader {
-    /// Marks the superseded hits. Without links, this costs at most two index lookups per hit.
+    /// Marks the superseded hits.
     /// - Returns: by the id of a superseded hit, its latest successor that passes the filters of the query.
     func markSuperseded(
         _ hits: inout [RecallHit], _ query: RecallQuery, now: String
     ) throws(StoreError) -> [String: RecallHit] {
-        let linked = try SuccessorChains.positionsOfTargets(among: hits.map(\.memory.id), database)
+        let ids = hits.map(\.memory.id)
+        if plansForFewRows, !index.mayBeSuperseded(anyOf: ids, at: appliedIndex) { return [:] }
+        let linked = try SuccessorChains.positionsOfTargets(among: ids, database)
         guard !linked.isEmpty else { return [:] }
         let visibility = visibilityScope(from: query.asAgent)
         var chains = try SuccessorChains(database, visibility: visibility, now: now)

@@ -35,3 +35,23 @@ extension RecallView {
             """
     }
 }
+
+extension RecallIndex {
+    /// Describes where the images and the hashes of superseded ids disagree with the database.
+    func imageDifferences(from database: Database) throws(StoreError) -> [String] {
+        let (images, table, hashes) = state.withLock { ($0.images.all, $0.directory.namespaces, $0.supersededHashes) }
+        var found: [String] = []
+        for (number, image) in images {
+            let name = table[number].name
+            let sql = "SELECT \(MemoryRow.columns) FROM memories WHERE namespace = ?1 ORDER BY row"
+            let stored = try database.rows(sql, [.text(name)]) { MemoryRow($0) }
+            if image.rows != stored.map(\.row) || image.memories != stored.map(\.memory) {
+                found.append("the image of \(name) has \(image.memories), but the database has \(stored.map(\.memory))")
+            }
+        }
+        for id in try SuccessorChains.targets(database) where !hashes.contains(id.hashValue) {
+            found.append("the recall index does not know that \(id) is superseded")
+        }
+        return found.sorted()
+    }
+}

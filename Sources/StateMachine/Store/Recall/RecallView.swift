@@ -80,9 +80,15 @@ struct RecallView {
     }
 
     /// The vector of the row's first passage; nil if it has none.
-    func vector(_ row: Int64) -> [Float]? {
-        guard let vectors, let slot = vectors.slots.slot(row) else { return late[row]?.first }
-        return reader?.vector(slot: slot).map { Array($0.prefix(vectors.dimension)) }
+    func vector(_ row: Int64) -> [Float]? { withVector(of: row) { Array($0) } }
+
+    /// Passes that vector to `body` without copying it.
+    @discardableResult
+    func withVector<Result>(of row: Int64, _ body: (UnsafeBufferPointer<Float>) -> Result) -> Result? {
+        guard let vectors, let slot = vectors.slots.slot(row) else {
+            return late[row]?.first?.withUnsafeBufferPointer(body)
+        }
+        return reader?.withVector(slot: slot) { body(UnsafeBufferPointer(rebasing: $0.prefix(vectors.dimension))) }
     }
 
     /// Starts to load the rows' first vectors into the processor's cache, so that the waits for them overlap.
@@ -223,7 +229,7 @@ struct NearRow {
 }
 
 extension [Float] {
-    mutating func addElements(of other: [Float]) {
+    mutating func addElements(of other: UnsafeBufferPointer<Float>) {
         withUnsafeMutableBufferPointer { sum in
             for index in 0..<Swift.min(sum.count, other.count) { sum[index] += other[index] }
         }

@@ -42,9 +42,7 @@ struct RowFilter {
             served = ServedNamespaces(fleet, directory.namespaces)
             isSelective = true
         }
-        if let ranges = NamespaceRange.intersection(Self.ranges(of: query), query.namespaces?.ranges) {
-            confine(to: ranges, directory)
-        }
+        if let ranges = Self.readableRanges(of: query) { confine(to: ranges, directory) }
     }
 
     /// Creates a filter that passes all rows of the given namespaces.
@@ -88,6 +86,11 @@ struct RowFilter {
     /// Returns the total number of rows in the filter's namespaces, or nil if it does not restrict namespaces.
     func namespaceRows(_ directory: RowDirectory) -> Int? {
         namespaces.map { $0.reduce(0) { $0 + directory.namespaces[$1].rows } }
+    }
+
+    /// Returns the namespaces that a query names and its key may read, or nil for all.
+    static func readableRanges(of query: RecallQuery) -> [NamespaceRange]? {
+        NamespaceRange.intersection(ranges(of: query), query.namespaces?.ranges)
     }
 
     /// Returns the namespaces that a query names, or nil for all.

@@ -144,9 +144,7 @@ extension StoreReader {
         // A row that arrived from another shard after the snapshot keeps its older version.
         guard row <= allocatedRowCount else { return nil }
         if let cached { return cached }
-        let text = try database.row("SELECT title, content, tags FROM memories WHERE row = ?1", [.integer(row)]) {
-            TokenSequence($0, database.segmenter)
-        }
+        let text = try memoryIfPresent(row: row).map { TokenSequence($0, segmenter) }
         if let text, let version = snapshot?[row]?.version { index.rowTexts.insert(text, row: row, version: version) }
         return text
     }

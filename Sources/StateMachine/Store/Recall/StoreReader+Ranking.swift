@@ -50,13 +50,20 @@ extension StoreReader {
         return try bestMatches(match, parts, wanted: wanted, by: .search, now: now)
     }
 
-    /// Completes a query with what this reader may see, and returns the view in which to look for its candidates.
-    /// - Returns: also the texts that the caller must embed first.
-    func prepare(_ query: inout RecallQuery, now: String) throws(StoreError) -> (RecallView, wantedTexts: [String]) {
+    /// Completes a query with what this reader may see.
+    private func restricted(_ requested: RecallQuery) -> RecallQuery {
+        var query = requested
         query.namespace = query.namespace.map(storedSpelling)
         query.namespaces = namespaces
         query.hidingFleet = hidingFleet
         query.asAgent = viewingNamespace ?? query.asAgent.map(storedSpelling)
+        return query
+    }
+
+    /// Restricts a query, and returns the view in which to look for its candidates.
+    /// - Returns: also the texts that the caller must embed first.
+    func prepare(_ query: inout RecallQuery, now: String) throws(StoreError) -> (RecallView, wantedTexts: [String]) {
+        query = restricted(query)
         if query.ranking == .keyword { query.vector = nil }
         let late = query.vector == nil ? LateVectors() : query.late
         let (view, wantedTexts) = try view(late, for: query, hasPassages: query.ranking != .compat, now: now)
@@ -73,6 +80,12 @@ extension StoreReader {
     /// - Parameter judge: Without one, a changed fact keeps its place.
     public func recall(
         _ query: RecallQuery, judge: (any FactJudging)? = nil, now: String
+    ) throws(StoreError) -> RecallResult {
+        try withImages(for: restricted(query)).result(of: query, judge: judge, now: now)
+    }
+
+    private func result(
+        of query: RecallQuery, judge: (any FactJudging)?, now: String
     ) throws(StoreError) -> RecallResult {
         var query = query
         let (view, wantedTexts) = try prepare(&query, now: now)
@@ -165,11 +178,7 @@ extension StoreReader {
     func verified(
         _ candidates: [RecallCandidate], _ query: RecallQuery, now: String
     ) throws(StoreError) -> VerifiedHits {
-        var parts = conditions(of: query, now: now)
-        parts.require("memories.row = ?")
-        let statement = try database.statement(
-            "SELECT \(MemoryRow.columns) FROM memories \(parts.whereClause)")
-        defer { statement.reset() }
+        let load = try loader(for: query, now: now)
         let limit = Int(StoreReader.limit(query.limit))
         var hits: [RecallHit] = []
         var refused = 0
@@ -177,18 +186,14 @@ extension StoreReader {
         var passed: [RecallCandidate] = []
         hits.reserveCapacity(min(limit, candidates.count))
         passed.reserveCapacity(min(limit, candidates.count))
-        try statement.bind(parts.arguments)
         for candidate in candidates where hits.count < limit {
-            try statement.bind(Int32(parts.arguments.count + 1), candidate.row)
-            if try statement.step() {
-                let memory = MemoryRow(statement).memory
-                hits.append(RecallHit(memory: memory, score: candidate.score, parts: candidate.parts))
-                if query.wantsSequence { ids[candidate.row] = memory.id }
-                passed.append(candidate)
-            } else {
+            guard let memory = try load(candidate.row) else {
                 refused += 1
+                continue
             }
-            statement.reset()
+            hits.append(RecallHit(memory: memory, score: candidate.score, parts: candidate.parts))
+            if query.wantsSequence { ids[candidate.row] = memory.id }
+            passed.append(candidate)
         }
         for offset in hits.indices { hits[offset].follows = passed[offset].previous.flatMap { ids[$0] } }
         if hits.haveDescendingScores { return (hits, passed.map(\.row), refused) }
@@ -197,6 +202,25 @@ extension StoreReader {
             return hits[left].memory.id.utf8.lexicographicallyPrecedes(hits[right].memory.id.utf8)
         }
         return (order.map { hits[$0] }, order.map { passed[$0].row }, refused)
+    }
+
+    /// Returns a function that loads a row if it meets the conditions of the query.
+    private func loader(
+        for query: RecallQuery, now: String
+    ) throws(StoreError) -> (Int64) throws(StoreError) -> Memory? {
+        if images != nil, query.hasOnlyConditionsOfPlace {
+            return { imagedMemory(row: $0, matching: query, now: now) }
+        }
+        var parts = conditions(of: query, now: now)
+        parts.require("memories.row = ?")
+        let statement = try database.statement("SELECT \(MemoryRow.columns) FROM memories \(parts.whereClause)")
+        try statement.bind(parts.arguments)
+        let rowParameter = Int32(parts.arguments.count + 1)
+        return { (row) throws(StoreError) in
+            defer { statement.reset() }
+            try statement.bind(rowParameter, row)
+            return try statement.step() ? MemoryRow(statement).memory : nil
+        }
     }
 
     /// `score / (1 + 0.3 d)` for a memory d levels above the queried namespace; equal scores keep their order.

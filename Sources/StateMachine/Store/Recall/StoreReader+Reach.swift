@@ -78,7 +78,8 @@ extension StoreReader {
 
     /// Returns the rows that pass a filter in ascending order, or nil if they may be many.
     func fewRows(passing filter: RowFilter, _ view: RecallView) -> [Int64]? {
-        guard allocatedRowCount >= Reach.scanMin, plansForFewRows, hasFewRows(filter, view) else { return nil }
+        let isWorthPlanning = images != nil || allocatedRowCount >= Reach.scanMin
+        guard isWorthPlanning, plansForFewRows, hasFewRows(filter, view) else { return nil }
         var rows: [Int64] = []
         view.eachPassing(filter) { rows.append($0) }
         return rows.sorted()

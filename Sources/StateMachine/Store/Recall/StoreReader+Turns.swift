@@ -19,7 +19,6 @@ extension StoreReader {
     }
 
     private func speaker(of row: Int64) throws(StoreError) -> String? {
-        let content = try database.row("SELECT content FROM memories WHERE row = ?1", [.integer(row)]) { $0.text(0) }
-        return content.flatMap(ConversationTurns.soleSpeaker)
+        try memoryIfPresent(row: row).flatMap { ConversationTurns.soleSpeaker(of: $0.content) }
     }
 }

@@ -76,7 +76,7 @@ struct ReplacingFacts {
     /// Returns the later, current facts that are closest to both the fact and the query.
     private func candidates(after earlier: Fact) throws(StoreError) -> [Fact] {
         guard var sum = finder.view.vector(earlier.row), let asked = finder.query.vector else { return [] }
-        sum.addElements(of: asked)
+        asked.withUnsafeBufferPointer { sum.addElements(of: $0) }
         let length = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
         guard length > 0 else { return [] }
         var found: [Fact] = []

@@ -151,6 +151,7 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
             number: 118, name: "recallMissesDescendants", fault: "a recall of a subtree commits only for its root"),
         StoreMutant(
             number: 119, name: "recallMissesWords", fault: "word counts omit the open transaction"),
+        StoreMutant(number: 195, name: "keepsStaleImage", fault: "an image keeps the earlier state of a written row"),
         StoreMutant(
             number: 120, name: "resumesAfterEntry",
             fault: "a watch that resumes within a log entry skips the rest of that entry"),
@@ -300,6 +301,7 @@ extension StoreMutant {
     package static var recallMissesTouch: Bool { chosen == 117 }
     package static var recallMissesDescendants: Bool { chosen == 118 }
     package static var recallMissesWords: Bool { chosen == 119 }
+    package static var keepsStaleImage: Bool { chosen == 195 }
     public static var resumesAfterEntry: Bool { chosen == 120 }
     public static var progressOvertakesChanges: Bool { chosen == 121 }
     public static var listPositionLags: Bool { chosen == 122 }
