@@ -8,18 +8,31 @@ extension ApplyContext {
     /// Links a memory's successor to the memories that it supersedes. Call it before its links are deleted.
     func addBypassLinks(around id: String, in namespace: String?) throws(StoreError) {
         guard meta.has(.historyFixes), let namespace,
-            let successor = try corrections(where: "target_id", is: id, in: namespace).first?.key.sourceID
+            let incoming = try corrections(where: "target_id", is: id, in: namespace).first
         else { return }
+        let successor = incoming.key.sourceID
         for var link in try corrections(where: "source_id", is: id, in: namespace) {
             let key = LinkKey(sourceID: successor, targetID: link.key.targetID, relation: link.key.relation)
             let isLive = try [memory(id: successor), memory(id: key.targetID)].allSatisfy { $0 != nil }
             let table: Table = isLive ? .links : .archivedLinks
             guard !successor.hasSameBytes(as: key.targetID), try !has(table, key: key.values) else { continue }
+            if try closesCycle(link, after: incoming, in: namespace) { continue }
             link.key = key
             link.observedBy = Self.bypassMark
             try insert(table, link.values)
             if isLive { try recordCascade(.linked, id: successor, other: key.targetID, detail: key.relation) }
         }
+    }
+
+    /// Whether a link is the newest of a cycle, and so makes its source current. A bypass would pass that on to the
+    /// source's successor, which is the oldest remaining text.
+    private func closesCycle(
+        _ link: ImportedLink, after incoming: ImportedLink, in namespace: String
+    ) throws(StoreError) -> Bool {
+        guard meta.has(.currentTextGetsNoBypass),
+            Timestamp.isLater(link.createdAt ?? "", than: incoming.createdAt ?? "")
+        else { return false }
+        return try successors(of: incoming.key.sourceID, in: namespace, without: link.key).contains(link.key.targetID)
     }
 
     /// Removes the bypasses that a new link makes redundant, as when a deleted memory comes back.

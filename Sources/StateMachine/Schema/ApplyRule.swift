@@ -77,6 +77,8 @@ extension ApplyRule {
     static let subtreeAdminErases = trustedTime
     /// A revert to a text that had displaced a correction displaces it again.
     static let revertRestoresLinks = trustedTime
+    /// Removing the current memory of a cycle makes the text before it current, not the oldest one.
+    static let currentTextGetsNoBypass = trustedTime
     /// The promotion of a memory that has expired brings it back, and so needs the policy's `write` too.
     static let promotingExpiredIsWrite = trustedTime
     /// The index `changes_agent` exists.

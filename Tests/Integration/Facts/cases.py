@@ -53,6 +53,15 @@ class Corrections(Team):
             self.call("POST", f"/api/v2/memories/{old}/revert", {"version": version})
             self.assertEqual(self.current(), current)
 
+    def test_deleting_one_text_of_a_cycle_leaves_the_newest_other_one_current(self):
+        for deleted, current in enumerate(["third", "fourth", "fourth"]):
+            ids = [self.remember(f"first {deleted}")["id"]]
+            for text in "second", "third":
+                ids.append(self.correct(ids[-1], f"{text} {deleted}")["id"])
+            self.call("PUT", f"/api/v1/memories/{ids[0]}", {"content": f"fourth {deleted}"})
+            self.call("DELETE", f"/api/v1/memories/{ids[deleted]}")
+            self.assertEqual([text for text in self.current() if str(deleted) in text], [f"{current} {deleted}"])
+
     def test_only_a_single_remember_says_a_corrected_text_anew(self):
         old = self.remember(OLD)["id"]
         self.correct(old, NEW)

@@ -105,6 +105,10 @@ enum FleetDifferences {
             return nil
         // The audit log and the list of erasures do not move (fleet-routing.md).
         case ("erase", "at"), ("planUndo", "other_changes"), ("planUndo", "skipped_changes"): return nil
+        // A purged memory is known only to the audit log.
+        case ("planUndo", "steps"):
+            let steps = value?.arrayValue?.filter { $0["reason"] != "its earlier text is no longer kept" }
+            return steps.map { JSONValue.array($0).withSortedLists }
         // A move changes the order of rows, and so which of several protected memories is named.
         case ("forget", "error") where value?.stringValue?.hasPrefix("denied by governance") == true:
             return "denied by governance"
