@@ -24,8 +24,8 @@ final class ReadConnection {
         else { throw Database.error(database.handle, doing: "configure \(database.path)") }
     }
 
-    /// Runs `body` on one committed state, which it gets the table `meta` of.
-    /// - Parameter expected: that of the latest commit, if the transaction should begin only with the first SQL of `body`.
+    /// Runs `body` on one committed state, and passes it the `Meta` of that state.
+    /// - Parameter expected: the `Meta` of the latest commit, to begin the transaction only with the first SQL of `body`.
     ///   If the database has another state by then, `body` runs again.
     func inTransaction<Result>(
         expecting expected: Meta?, _ body: (Meta) throws(StoreError) -> Result
