@@ -6,6 +6,7 @@ import VectorIndex
 /// A transaction's changes are added after its COMMIT and before the commit is announced, so a read that waited for a
 /// log index finds every change up to that index here. Concurrent commits can still put this state ahead of or behind a
 /// reader's SQLite snapshot. It therefore only proposes candidates, and the reader verifies each against its snapshot.
+/// The images of namespaces are exact, so they can replace the snapshot of a reader that is at the same index.
 final class RecallIndex: Sendable {
     struct State {
         var directory = RowDirectory()

@@ -2,8 +2,8 @@
 /// searches, and querying SQLite for each candidate would cost more than the search itself.
 ///
 /// The directory packs these fields by row number, and links each row to its neighbours in the namespace. It is lossy
-/// (times are truncated to seconds, and tags form a Bloom filter), so it may pass a row that SQL rejects; SQL checks
-/// every returned row. It must never reject a row that SQL would pass.
+/// (times are truncated to seconds, and tags form a Bloom filter), so it may pass a row that SQL rejects; SQL or an
+/// image checks every returned row. It must never reject a row that SQL would pass.
 struct RowDirectory {
     struct Packed: RowValue {
         static let vacant = Packed()
