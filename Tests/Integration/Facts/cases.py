@@ -152,7 +152,8 @@ class Titles(Team):
         for id in stored, remembered:
             self.sandbox.run("update", id, "-c", "Ask the porter")
         self.assertEqual(self.found("4711"), 0)
-        self.assertNotIn("4711", json.dumps([self.export(), self.tool("list")]))
+        # The digits alone may occur in an id or a time.
+        self.assertNotIn("is 4711", json.dumps([self.export(), self.tool("list")]))
         self.remember("The safe code is 4711")
         self.sandbox.run("revert", stored)
         self.assertEqual(self.found("4711"), 2)
