@@ -27,6 +27,9 @@ package final class Database {
         didSet { if schemaVersion != oldValue { statements.removeAll() } }
     }
 
+    /// Whether a transaction is open. SQLite rolls back automatically after some errors (disk full, I/O).
+    package var isInTransaction: Bool { sqlite3_get_autocommit(handle) == 0 }
+
     /// Runs once, before the next SQL. A read that may need none begins its transaction here.
     package var beforeFirstUse: (() throws(StoreError) -> Void)?
 

@@ -32,11 +32,11 @@ final class ReadConnection {
     ) throws(StoreError) -> Result {
         do throws(StoreError) {
             let result = if let expected { try deferringBegin(at: expected, body) } else { try body(begin()) }
-            if !isPinned, isInTransaction { try database.statement("COMMIT").run() }
+            if !isPinned, database.isInTransaction { try database.statement("COMMIT").run() }
             return result
         } catch {
             do {
-                if isInTransaction { try database.statement("ROLLBACK").run() }
+                if database.isInTransaction { try database.statement("ROLLBACK").run() }
             } catch let second {
                 throw StoreError(
                     doing: error.doing, message: "\(error.message); then \(second)", sqliteCode: error.sqliteCode)
@@ -44,8 +44,6 @@ final class ReadConnection {
             throw error
         }
     }
-
-    var isInTransaction: Bool { sqlite3_get_autocommit(database.handle) == 0 }
 
     private func begin() throws(StoreError) -> Meta {
         try database.statement("BEGIN").run()

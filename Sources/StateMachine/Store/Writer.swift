@@ -91,8 +91,7 @@ final class Writer {
         context.meta.featureLevel >= FeatureLevel.min && context.meta.hasWordIndex && !context.isMigrating
     }
 
-    /// Whether a transaction is open. SQLite rolls back automatically after some errors (disk full, I/O).
-    var isInTransaction: Bool { sqlite3_get_autocommit(database.handle) == 0 }
+    var isInTransaction: Bool { database.isInTransaction }
 
     /// Whether the open transaction should end. Its size bounds a reader's wait. After a background checkpoint, it also
     /// bounds the remainder that the apply queue has to copy.

@@ -24,13 +24,7 @@ struct PostingList: Sendable {
     }
 
     fileprivate mutating func set(_ frequency: Int, of row: Int64) {
-        var range = entries.indices
-        while !range.isEmpty {
-            let middle = range.lowerBound + range.count / 2
-            range =
-                entries[middle] >> Self.frequencyBits < row ? middle + 1..<range.upperBound : range.lowerBound..<middle
-        }
-        let position = range.lowerBound
+        let position = entries.partitionPoint { $0 >> Self.frequencyBits < row }
         if position < count, entries[position] >> Self.frequencyBits == row { entries.remove(at: position) }
         if frequency > 0 { entries.insert(Self.entry(row: row, frequency: frequency), at: position) }
     }

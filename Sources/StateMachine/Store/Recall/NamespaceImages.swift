@@ -30,14 +30,7 @@ struct NamespaceImage {
         return position < rows.count && rows[position] == row ? position : nil
     }
 
-    private func firstPosition(from row: Int64) -> Int {
-        var range = rows.indices
-        while !range.isEmpty {
-            let middle = (range.lowerBound + range.upperBound) / 2
-            range = rows[middle] < row ? middle + 1..<range.upperBound : range.lowerBound..<middle
-        }
-        return range.lowerBound
-    }
+    private func firstPosition(from row: Int64) -> Int { rows.partitionPoint { $0 < row } }
 }
 
 /// The images of the namespaces that are being recalled from, by their numbers in the `RowDirectory`.

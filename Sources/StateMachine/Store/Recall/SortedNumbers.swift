@@ -40,18 +40,7 @@ struct SortedNumbers: Sendable {
     }
 
     private func position(after isBefore: (UInt32) -> Bool) -> (run: Int, offset: Int) {
-        let run = Self.prefixLength(of: runs.count - 1) { isBefore(runs[$0 + 1][0]) }
-        return (run, Self.prefixLength(of: runs[run].count) { isBefore(runs[run][$0]) })
-    }
-
-    /// Finds by binary search how many of the first `count` indexes satisfy `holds`.
-    private static func prefixLength(of count: Int, where holds: (Int) -> Bool) -> Int {
-        var low = 0
-        var high = count
-        while low < high {
-            let middle = (low + high) / 2
-            if holds(middle) { low = middle + 1 } else { high = middle }
-        }
-        return low
+        let run = runs.dropFirst().partitionPoint { isBefore($0[0]) } - 1
+        return (run, runs[run].partitionPoint(isBefore))
     }
 }

@@ -48,15 +48,7 @@ struct HashedText {
         }
     }
 
-    private func lowerBound(of token: UInt64) -> Int {
-        var low = 0
-        var high = tokens.count
-        while low < high {
-            let middle = (low + high) / 2
-            if tokens[middle] < token { low = middle + 1 } else { high = middle }
-        }
-        return low
-    }
+    private func lowerBound(of token: UInt64) -> Int { tokens.partitionPoint { $0 < token } }
 
     /// Returns the distinct phrases of a title: its words, and its n-grams in scripts without spaces.
     static func phrases(of title: String, _ segmenter: TextSegmenter) -> [Phrase] {

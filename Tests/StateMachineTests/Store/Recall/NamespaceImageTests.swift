@@ -19,7 +19,7 @@ struct NamespaceImageTests {
         return try test.store.read(within: RecallReach(query, readable: nil)) { reader throws(StoreError) in
             #expect(throws: Never.self, performing: meanwhile)
             let hits = try reader.recall(query, now: time(9)).hits
-            return (Set(hits.map(\.memory.content)), reader.connection.isInTransaction)
+            return (Set(hits.map(\.memory.content)), reader.connection.database.isInTransaction)
         }
     }
 
