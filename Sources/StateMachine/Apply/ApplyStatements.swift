@@ -7,6 +7,7 @@ package struct ApplyStatements {
     let updateConfiguration: Statement
     let memoryByTitle: Statement
     let memoryByID: Statement
+    let memoryByRow: Statement
     let ownerByTitle: Statement
     let rowByID: Statement
     let insertMemory: Statement
@@ -37,6 +38,7 @@ package struct ApplyStatements {
         updateConfiguration = try prepare("UPDATE configuration SET entry_index = ?1, bytes = ?2 WHERE one = 1")
         memoryByTitle = try prepare("SELECT \(MemoryRow.columns) FROM memories WHERE namespace = ?1 AND title = ?2")
         memoryByID = try prepare("SELECT \(MemoryRow.columns) FROM memories WHERE \(ApplyStatements.exactID)")
+        memoryByRow = try prepare("SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1")
         ownerByTitle = try prepare("SELECT row, id FROM memories WHERE namespace = ?1 AND title = ?2")
         rowByID = try prepare("SELECT row FROM memories WHERE \(ApplyStatements.exactID)")
         insertMemory = try prepare(

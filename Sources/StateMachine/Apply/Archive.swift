@@ -74,10 +74,6 @@ extension ApplyContext {
             try remove(row, as: kind)
         }
     }
-
-    func memory(row number: Int64) throws(StoreError) -> MemoryRow? {
-        try row("SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1", [.integer(number)]) { MemoryRow($0) }
-    }
 }
 
 /// A row of `archive`.

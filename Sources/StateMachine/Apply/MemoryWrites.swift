@@ -75,6 +75,13 @@ extension ApplyContext {
         return try statement.step() ? MemoryRow(statement) : nil
     }
 
+    func memory(row: Int64) throws(StoreError) -> MemoryRow? {
+        let statement = statements.memoryByRow
+        defer { statement.reset() }
+        try statement.bind(1, row)
+        return try statement.step() ? MemoryRow(statement) : nil
+    }
+
     func insert(_ memory: Memory, as kind: ChangeKind = .stored) throws(StoreError) {
         // A restored memory stays marked as validly signed, even if the signer has been revoked since.
         let memory = try sealed(memory, over: kind == .restored ? memory : nil)

@@ -3,7 +3,7 @@
 ///
 /// Migration, `Meta.featureLevel`, table digests and moves all read this list. Released versions, statements and their
 /// order must never change, because a replayed log must reach the same digests.
-package enum SchemaStep: Int64, CaseIterable {
+package enum SchemaStep: Int64, CaseIterable, Sendable {
     case initial = 2
     case baseline = 3
     case changeStream = 4
@@ -55,7 +55,10 @@ extension Meta {
     package func has(_ step: SchemaStep) -> Bool { schemaVersion >= step.rawValue }
 
     /// The highest feature level whose commands can be applied with this schema.
-    package var featureLevel: UInt16 { (SchemaStep.allCases.last(where: has) ?? .initial).definition.level }
+    package var featureLevel: UInt16 { Self.levels.last { has($0.step) }?.level ?? FeatureLevel.initial }
+
+    /// Every entry asks for the level, and a definition builds its statements anew each time.
+    private static let levels = SchemaStep.allCases.map { (step: $0, level: $0.definition.level) }
 }
 
 extension Database {

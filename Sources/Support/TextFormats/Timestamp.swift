@@ -5,6 +5,7 @@
 /// code, so it must not read a clock or locale, and its parsing must never change, or replicas would diverge.
 public enum Timestamp {
     public static let nanosecondsPerSecond: Int64 = 1_000_000_000
+    private static let textBytesMax = 35
 
     /// Formats a time with the offset `+00:00` and the fewest of 0, 3, 6 or 9 fractional digits that are exact.
     /// - Parameter nanoseconds: The time since 1970-01-01T00:00:00Z.
@@ -18,31 +19,25 @@ public enum Timestamp {
         let fraction = instant.nanoseconds
         let (days, secondOfDay) = floorDivided(instant.seconds, by: 86_400)
         let date = civil(daysSinceEpoch: days)
-        var out: [UInt8] = []
-        out.reserveCapacity(35)
-        append(date.year, width: 4, to: &out)
-        out.append(UInt8(ascii: "-"))
-        append(date.month, width: 2, to: &out)
-        out.append(UInt8(ascii: "-"))
-        append(date.day, width: 2, to: &out)
-        out.append(UInt8(ascii: "T"))
-        append(secondOfDay / 3_600, width: 2, to: &out)
-        out.append(UInt8(ascii: ":"))
-        append(secondOfDay / 60 % 60, width: 2, to: &out)
-        out.append(UInt8(ascii: ":"))
-        append(secondOfDay % 60, width: 2, to: &out)
-        if fraction != 0 {
-            out.append(UInt8(ascii: "."))
-            if fraction % 1_000_000 == 0 {
-                append(fraction / 1_000_000, width: 3, to: &out)
-            } else if fraction % 1_000 == 0 {
-                append(fraction / 1_000, width: 6, to: &out)
-            } else {
-                append(fraction, width: 9, to: &out)
+        return String(unsafeUninitializedCapacity: textBytesMax) { buffer in
+            var printer = Printer(buffer)
+            printer.digits(date.year, count: 4)
+            printer.digits(date.month, count: 2, after: "-")
+            printer.digits(date.day, count: 2, after: "-")
+            printer.digits(secondOfDay / 3_600, count: 2, after: "T")
+            printer.digits(secondOfDay / 60 % 60, count: 2, after: ":")
+            printer.digits(secondOfDay % 60, count: 2, after: ":")
+            if fraction % 1_000 != 0 {
+                printer.digits(fraction, count: 9, after: ".")
+            } else if fraction % 1_000_000 != 0 {
+                printer.digits(fraction / 1_000, count: 6, after: ".")
+            } else if fraction != 0 {
+                printer.digits(fraction / 1_000_000, count: 3, after: ".")
             }
+            printer.digits(0, count: 2, after: "+")
+            printer.digits(0, count: 2, after: ":")
+            return printer.position
         }
-        out.append(contentsOf: "+00:00".utf8)
-        return String(decoding: out, as: UTF8.self)
     }
 
     /// Parses a full date, then `T`, `t` or a space, `HH:MM:SS[.digits]`, and `Z`, `z` or `±HH:MM`. A leap second
@@ -139,16 +134,6 @@ public enum Timestamp {
         let (quotient, remainder) = value.quotientAndRemainder(dividingBy: divisor)
         return remainder < 0 ? (quotient - 1, remainder + divisor) : (quotient, remainder)
     }
-
-    private static func append(_ value: Int64, width: Int, to out: inout [UInt8]) {
-        let start = out.count
-        out.append(contentsOf: repeatElement(UInt8(ascii: "0"), count: width))
-        var rest = value
-        for position in (start..<(start + width)).reversed() {
-            out[position] = UInt8(ascii: "0") + UInt8(rest % 10)
-            rest /= 10
-        }
-    }
 }
 
 /// A point in time in the years 0 to 9999, the range that RFC 3339 can express.
@@ -177,6 +162,25 @@ public struct Instant: Hashable, Comparable, Sendable {
         nanoseconds > 0
             ? Instant(seconds: seconds, nanoseconds: nanoseconds - 1)
             : Instant(seconds: seconds - 1, nanoseconds: Timestamp.nanosecondsPerSecond - 1)
+    }
+}
+
+private struct Printer {
+    private let bytes: UnsafeMutableBufferPointer<UInt8>
+    private(set) var position = 0
+    init(_ bytes: UnsafeMutableBufferPointer<UInt8>) { self.bytes = bytes }
+
+    mutating func digits(_ value: Int64, count: Int, after separator: Unicode.Scalar? = nil) {
+        if let separator {
+            bytes[position] = UInt8(ascii: separator)
+            position += 1
+        }
+        var rest = value
+        for offset in (0..<count).reversed() {
+            bytes[position + offset] = UInt8(ascii: "0") + UInt8(rest % 10)
+            rest /= 10
+        }
+        position += count
     }
 }
 

@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 
 import struct RaftCore.SplitMix64
@@ -61,6 +62,24 @@ import struct RaftCore.SplitMix64
             try reader.database.integer("SELECT count(*) FROM accesses")
         }
         #expect(left == 0)
+    }
+
+    @Test(arguments: [false, true]) func `counts survive a snapshot, and the clean copy of a backup`(
+        isClean: Bool
+    ) throws {
+        let source = try TestStore()
+        try source.raise(to: FeatureLevel.max)
+        for id in ["m0", "m1"] { try source.apply(.store(storing(id, content: "sea", tier: .long))) }
+        try source.apply(.touch(touching(["m0", "m1", "m0"], at: 1)))
+        let snapshot = try source.store.prepareSnapshot(isClean: isClean)().get()
+        let target = try TestStore()
+        let path = target.store.incomingSnapshotPath(identifier: 1)
+        try FileManager.default.copyItem(atPath: snapshot.path, toPath: path)
+        try target.store.install(snapshotPath: path, index: snapshot.index, term: snapshot.term)
+        let counts = try target.read { (reader) throws(StoreError) in
+            [try reader.memory(id: "m0")?.accessCount, try reader.memory(id: "m1")?.accessCount]
+        }
+        #expect(counts == [2, 1])
     }
 
     @Test func `counting the hits of one namespace writes few pages`() throws {

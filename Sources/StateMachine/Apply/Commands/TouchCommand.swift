@@ -55,14 +55,15 @@ extension ApplyContext {
                 )
             }
             var (after, promotedOrRaised) = touched(mayPromote: true)
-            if promotedOrRaised, try !mayPromoteByRecall(id) { (after, promotedOrRaised) = touched(mayPromote: false) }
+            let memory = promotedOrRaised ? try memory(row: before.row)?.memory : nil
+            if let memory, try !mayPromoteByRecall(memory) { (after, promotedOrRaised) = touched(mayPromote: false) }
             let old = before.columns
             if !after.expiresAt.hasSameBytes(as: old.expiresAt), try hasExplicitExpiry(id: id, expiry: old.expiresAt) {
                 after.tier = old.tier
                 after.expiresAt = old.expiresAt
                 after.updatedAt = old.updatedAt
             }
-            if after.tier != old.tier { try recordPromotion(id, &after, over: old) }
+            if let memory, after.tier != old.tier { try recordPromotion(of: memory, &after) }
             if meta.has(.externalVectors), after.tier == old.tier, concernsFeed(after, over: old) {
                 try record(.recalled, id: id)
             }
@@ -83,11 +84,11 @@ extension ApplyContext {
     }
 
     /// A recall raises tier and priority only if its caller could promote the memory without approval.
-    private func mayPromoteByRecall(_ id: String) throws(StoreError) -> Bool {
+    private func mayPromoteByRecall(_ memory: Memory) throws(StoreError) -> Bool {
         guard meta.has(.mergeAndAuthFixes) else { return true }
         // A recall served below feature level 8 gives its touch no credential, so the caller's permissions are unknown.
         if entry.auth.credential == nil, keys.mode == .required { return false }
-        guard needsAuthorization, let memory = try memory(id: id)?.memory else { return true }
+        guard needsAuthorization else { return true }
         return try evaluate(effect: .promote, on: memory, by: callerName) == .allow
     }
 
@@ -101,14 +102,11 @@ extension ApplyContext {
 
     /// Records a promotion in the change stream. It is the only effect of a touch that federation peers are notified
     /// of.
-    private func recordPromotion(
-        _ id: String, _ after: inout TouchedColumns, over before: TouchedColumns
-    ) throws(StoreError) {
+    private func recordPromotion(of memory: Memory, _ after: inout TouchedColumns) throws(StoreError) {
         guard changeCounters != nil else { return }
-        after.updatedAt = later(after.updatedAt, than: before.updatedAt)
-        let memory = try memory(id: id)?.memory
+        after.updatedAt = later(after.updatedAt, than: memory.updatedAt)
         let detail = meta.has(.history) ? Change.promotedByRecall : nil
-        try record(.stored, id: id, other: memory?.namespace, detail: detail, before: memory, subject: memory)
+        try record(.stored, id: memory.id, other: memory.namespace, detail: detail, before: memory, subject: memory)
     }
 
     private func touchable(id: String) throws(StoreError) -> TouchTarget? {
