@@ -23,6 +23,8 @@ struct RecallView {
         /// If the filter's namespaces hold at most this fraction of all rows, their rows are enumerated directly.
         /// Otherwise all rows are scanned.
         static let listedShareMax = 0.25
+        /// The index scores this many vectors in single precision for each result.
+        static let scoredPerResultMax = 2
     }
 
     /// Estimates the fraction of rows that pass the filter, from 0 to 1, based only on its namespaces.
@@ -122,6 +124,7 @@ struct RecallView {
         _ vector: [Float], count: Int, _ filter: RowFilter
     ) throws(StoreError) -> [NearRow] {
         guard let vectors, let query = vectors.prepared(vector), count > 0 else { return [] }
+        if let found = nearestOfFew(query, count: count, filter, vectors) { return found }
         do throws(VectorIndexError) {
             // Only a bitmap search can exclude the passages after the first.
             let takesAll = passagesMax > 1 || vectors.slots.passageCount == vectors.count
@@ -132,6 +135,36 @@ struct RecallView {
         } catch {
             throw StoreError(doing: "search the vectors", message: error.description)
         }
+    }
+
+    /// Scores every vector of the filter's `possibleRows`, which costs less than preparing a search of the index.
+    /// - Returns: nil if the vectors may be many.
+    private func nearestOfFew(_ query: [Float], count: Int, _ filter: RowFilter, _ vectors: RowVectors) -> [NearRow]? {
+        let countMax = Search.scoredPerResultMax * count
+        guard let reader, let possible = filter.possibleRows, possible.count <= countMax else { return nil }
+        var passages: [(key: PassageKey, slot: Int)] = []
+        passages.reserveCapacity(possible.count)
+        eachPassing(filter) { row in
+            for passage in 0..<passagesMax {
+                guard let slot = vectors.slots.slot(row, passage: passage) else { return }
+                passages.append((PassageKey(row: row, passage: passage), slot))
+            }
+        }
+        guard passages.count <= countMax else { return nil }
+        var best: [(key: PassageKey, cosine: Float)] = []
+        best.reserveCapacity(possible.count)
+        for (offset, (key, slot)) in passages.enumerated() {
+            if offset + 2 < passages.count { reader.prefetch(slot: passages[offset + 2].slot) }
+            guard let cosine = reader.score(slot: slot, query: query) else { continue }
+            if let last = best.last, last.key.row == key.row {
+                if cosine > last.cosine { best[best.count - 1] = (key, cosine) }
+            } else {
+                best.append((key, cosine))
+            }
+        }
+        // The index orders ties in the same way.
+        best.sort { $0.cosine == $1.cosine ? $0.key.value < $1.key.value : $0.cosine > $1.cosine }
+        return best.prefix(count).map { NearRow(row: $0.key.row, cosine: $0.cosine) }
     }
 
     /// Searches without the filter and applies it afterwards, which is suitable when almost every row passes.
@@ -230,9 +263,17 @@ struct NearRow {
 
 extension [Float] {
     mutating func addElements(of other: UnsafeBufferPointer<Float>) {
-        withUnsafeMutableBufferPointer { sum in
-            for index in 0..<Swift.min(sum.count, other.count) { sum[index] += other[index] }
+        typealias Block = SIMD16<Float>
+        let count = Swift.min(self.count, other.count)
+        let whole = count - count % Block.scalarCount
+        withUnsafeMutableBytes { sum in
+            for offset in stride(from: 0, to: whole * MemoryLayout<Float>.stride, by: MemoryLayout<Block>.stride) {
+                let addend = UnsafeRawBufferPointer(other).loadUnaligned(fromByteOffset: offset, as: Block.self)
+                let block = sum.loadUnaligned(fromByteOffset: offset, as: Block.self) + addend
+                sum.storeBytes(of: block, toByteOffset: offset, as: Block.self)
+            }
         }
+        for index in whole..<count { self[index] += other[index] }
     }
 }
 

@@ -69,10 +69,14 @@ extension StoreReader {
         return choices.isEmpty ? nil : labeledRows(choices, countMax: Reach.rowsMax)
     }
 
-    /// Returns a recall's filter, which lists the rows in reach if they are few and its namespaces do not show that.
+    /// Returns a recall's filter, which lists the rows in reach if they are few, and images or labels have them.
     func narrowedFilter(for query: RecallQuery, _ view: RecallView, now: String) -> RowFilter {
         var filter = RowFilter(query, now: now, directory: view.directory)
-        if !hasFewRows(filter, view) { filter.possibleRows = fewRows(inReachOf: query) }
+        if !hasFewRows(filter, view) {
+            filter.possibleRows = fewRows(inReachOf: query)
+        } else if filter.possibleRows == nil {
+            filter.possibleRows = images?.flatMap(\.rows)
+        }
         return filter
     }
 
