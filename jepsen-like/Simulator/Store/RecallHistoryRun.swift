@@ -43,6 +43,7 @@ public struct RecallHistoryRun {
         try apply([1], as: .configuration(featureLevel: FeatureLevel.max))
         for step in 1...steps {
             if step % 120 == 0 { try restart() }
+            if step % 120 == 70 { try catchUpBySnapshot() }
             if random.next(below: 2) == 0 {
                 try write()
             } else if let finding = try recall() {
@@ -58,22 +59,39 @@ public struct RecallHistoryRun {
         store = try host.openStore().store
     }
 
+    /// Lets the store miss some writes, and then install a snapshot that has them.
+    private mutating func catchUpBySnapshot() throws {
+        for _ in 0..<10 { try write(isMissed: true) }
+        let snapshot = try reference.prepareSnapshot()().get()
+        let content = SnapshotContent(
+            index: snapshot.index, term: snapshot.term, sizeBytes: snapshot.sizeBytes, sha256: snapshot.sha256)
+        let bytes = try reference.readSnapshot(path: snapshot.path, atBytes: 0, count: Int(snapshot.sizeBytes))
+        reference.discardSnapshot(path: snapshot.path)
+        _ = try store.beginIncoming(identifier: index, content: content)
+        try store.writeIncoming(identifier: index, atBytes: 0, bytes: bytes)
+        try store.install(snapshotPath: store.incomingSnapshotPath(identifier: index), index: index, term: 1)
+    }
+
     /// Each entry takes one second.
     private var nanoseconds: Int64 { (1_767_225_600 + Int64(index)) * 1_000_000_000 }
     private var now: String { Timestamp.text(nanoseconds: nanoseconds) }
 
+    /// - Parameter isMissed: Whether only the reference gets the entry.
     @discardableResult
-    private mutating func apply(_ bytes: [UInt8], as kind: LogCommand.Kind = .command) throws -> Outcome {
+    private mutating func apply(
+        _ bytes: [UInt8], as kind: LogCommand.Kind = .command, isMissed: Bool = false
+    ) throws -> Outcome {
         index += 1
         let batch = [LogCommand(index: index, term: 1, kind: kind, command: bytes)]
-        _ = try reference.apply(batch)
-        return try OutcomeCodec.decode(store.apply(batch, mayStayOpen: true)[0])
+        let outcomes = try reference.apply(batch)
+        return try OutcomeCodec.decode(isMissed ? outcomes[0] : store.apply(batch, mayStayOpen: true)[0])
     }
 
-    private mutating func write() throws {
+    private mutating func write(isMissed: Bool = false) throws {
         let namespace = random.pick(Self.namespaces)
         let envelope = CommandEnvelope(timeNanoseconds: nanoseconds, command: try command(in: namespace))
-        if case .stored(let id, _, true) = try apply(CommandCodec.encode(envelope)) { memories.append((id, namespace)) }
+        let outcome = try apply(CommandCodec.encode(envelope), isMissed: isMissed)
+        if case .stored(let id, _, true) = outcome { memories.append((id, namespace)) }
     }
 
     private mutating func command(in namespace: String) throws -> Command {
@@ -93,7 +111,8 @@ public struct RecallHistoryRun {
         case 10, 11:
             let memory = try reference.read { (reader) throws(StoreError) in try reader.memory(id: id) }
             let digest = TextDigest(title: memory?.title ?? "", content: memory?.content ?? "")
-            let item = SetPassagesCommand.Item(id: id, text: digest, vectors: [vector()])
+            let vectors = (0...random.next(below: 2)).map { _ in vector() }
+            let item = SetPassagesCommand.Item(id: id, text: digest, vectors: vectors)
             return .setPassages(SetPassagesCommand(model: StoreWorkload.model.tag, items: [item]))
         case 12: return .erase(EraseCommand(id: id))
         case 13:
@@ -106,8 +125,8 @@ public struct RecallHistoryRun {
     }
 
     private mutating func vector() -> [Float] {
-        let axis = random.next(below: 2)
-        return (0..<StoreWorkload.model.dimension).map { $0 == axis ? 1 : 0 }
+        let (first, second): (Float, Float) = random.pick([(1, 0), (0, 1), (0.6, 0.8), (0.8, 0.6)])
+        return [first, second] + repeatElement(0, count: StoreWorkload.model.dimension - 2)
     }
 
     private mutating func newMemory(in namespace: String) -> StoreCommand {

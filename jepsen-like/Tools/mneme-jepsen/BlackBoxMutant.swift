@@ -137,5 +137,6 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M47", workload: "governance", faults: [], affectedNodes: [2]),
         BlackBoxMutant(label: "M137", workload: "memories", faults: [], rate: 400),
         BlackBoxMutant(label: "M138", workload: "memories", faults: [], rate: 400),
+        BlackBoxMutant(label: "M195", workload: "memories", faults: [], rate: 400),
     ]
 }
