@@ -8,7 +8,7 @@ import type { Certificates } from "node:tls";
 import { text } from "./arguments.js";
 import { readUtf8 } from "./files.js";
 import type { ConnectOptions } from "./types.js";
-import { abortable } from "./waiting.js";
+import { abortable, onAbort } from "./waiting.js";
 
 const FORMS = "use HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:/PATH, or open() for a directory";
 // `fetch` refuses to connect to these: https://fetch.spec.whatwg.org/#port-blocking
@@ -38,6 +38,7 @@ export class Endpoint {
   readonly name: string;
   readonly #socket?: string;
   readonly #agent?: http.Agent;
+  readonly #prefersFetch = prefersFetch();
 
   constructor(name: string, certificates?: Certificates) {
     this.name = name;
@@ -51,13 +52,13 @@ export class Endpoint {
     }
   }
 
-  /** Uses `fetch`, except for what it cannot do: sockets, certificates, blocked ports and waits over five minutes. */
+  /** Never uses `fetch` for what it cannot do: sockets, certificates, blocked ports and waits over five minutes. */
   async send(target: string, request: HttpRequest, waitsLong: boolean): Promise<HttpResponse> {
     // A runtime that ignored `socketPath` would send the request to this host, which cannot exist.
     const url = (this.#socket ? "http://socket.invalid" : this.name) + target;
     const decoder = new TextDecoder();
     const decoded = (part?: { value?: Uint8Array }) => part?.value && decoder.decode(part.value, { stream: true });
-    if (!this.#agent && !waitsLong) {
+    if (this.#prefersFetch && !this.#agent && !waitsLong) {
       const { status, headers, body } = await fetch(url, { ...request, redirect: "manual", cache: "no-store" });
       const reader = body?.getReader();
       // `fetch` follows the signal through a weak reference, which may be collected while the body is read.
@@ -65,21 +66,31 @@ export class Endpoint {
       const read = async () => decoded(await reader?.read());
       return { status, header: (name) => headers.get(name) ?? undefined, read };
     }
+    const { method, signal } = request;
+    const headers = { ...request.headers, "Cache-Control": "no-cache" };
     const send = (options: object) => new Promise<http.IncomingMessage>((resolve, reject) => {
-      (url.startsWith("https:") ? https : http).request(url, { ...request, ...options, agent: this.#agent }, resolve)
-        .on("error", reject).end(request.body);
+      const all = { method, headers, agent: this.#agent, ...options };
+      const sent = (url.startsWith("https:") ? https : http).request(url, all, resolve).on("error", reject);
+      // With the option `signal`, an abort just after the response has arrived raises an error that nothing handles.
+      onAbort(signal, () => sent.destroy());
+      sent.end(request.body);
     });
-    const sendTo = (socketPath: string) => send({ socketPath, headers: { ...request.headers, Host: "localhost" } });
-    // Under Bun, an aborted request reports no error.
-    const response = await abortable(this.#socket ? withShortPath(this.#socket, sendTo) : send({}), request.signal);
+    const sendTo = (socketPath: string) => send({ socketPath, headers: { ...headers, Host: "localhost" } });
+    const response = await abortable(this.#socket ? withShortPath(this.#socket, sendTo) : send({}), signal);
     const parts = response[Symbol.asyncIterator]();
-    const read = async () => decoded(await abortable(parts.next(), request.signal));
+    const read = async () => decoded(await abortable(parts.next(), signal));
     return { status: response.statusCode ?? 0, header: (name) => response.headers[name]?.toString(), read };
   }
 
   close(): void {
     this.#agent?.destroy();
   }
+}
+
+/** Node's `fetch` takes far more CPU time than `node:http`, but only it can be set up to use a proxy. */
+function prefersFetch(): boolean {
+  const hasProxy = Object.entries(process.env).some(([name, value]) => value && /^https?_proxy$/i.test(name));
+  return hasProxy || "bun" in process.versions || "deno" in process.versions;
 }
 
 /** A socket address holds about 100 bytes, so a longer path is reached through a descriptor of its directory. */

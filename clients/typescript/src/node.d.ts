@@ -46,6 +46,7 @@ declare module "node:http" {
   interface ClientRequest {
     on(event: "error", listener: (error: Error) => void): this;
     end(body?: string): void;
+    destroy(): void;
   }
   function request(url: string, options: object, respond: (response: IncomingMessage) => void): ClientRequest;
 }

@@ -46,13 +46,17 @@ test("a request that is too large for a proxy is not repeated", async (t) => {
   }
 });
 
-test("only a port that fetch blocks is reached without it", async (t) => {
+test("fetch is used only with a proxy variable, and never for a port that it blocks", async (t) => {
   const { server } = mockServer(t, WRITTEN);
   await until(() => once(server.listen(10080, "127.0.0.1"), "listening").catch(() => false));
+  const { address } = await mock(t, WRITTEN, WRITTEN);
   const fetched = t.mock.method(global, "fetch");
+  await connect(address).records.append("log", 1);
+  process.env.https_proxy = "http://proxy.invalid";
+  t.after(() => delete process.env.https_proxy);
   await connect("127.0.0.1:10080", { timeoutMs: 5000 }).records.append("log", 1);
   assert.equal(fetched.mock.callCount(), 0);
-  await connect((await mock(t, WRITTEN)).address).records.append("log", 1);
+  await connect(address).records.append("log", 1);
   assert.equal(fetched.mock.callCount(), 1);
 });
 
