@@ -102,7 +102,7 @@ class Reader:
 
     def python(self, block):
         output = self.run(f"{PYTHON} -c {shlex.quote(block)} 2> /dev/null")
-        assert output == "We deploy on Tuesdays\n", output
+        assert output.endswith(" Ann drinks tea\n</memories>\n"), output
 
     def ts(self, block):
         shutil.copytree(ROOT / "clients/typescript", self.sandbox.home / "node_modules/mnemedb")

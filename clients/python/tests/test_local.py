@@ -84,7 +84,7 @@ def test_the_first_example_and_that_of_the_readme(directory: Path) -> None:
     mnemedb.stop(directory)
     shutil.rmtree(directory)
     program = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[0]
-    assert output("-c", program) == "We deploy on Tuesdays\n"
+    assert output("-c", program).endswith(" Ann drinks tea\n</memories>\n")
 
 
 def test_the_example_of_a_team_prints_what_the_readme_shows() -> None:
