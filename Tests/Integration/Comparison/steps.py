@@ -9,6 +9,9 @@ from shell import prompted_commands, script_commands
 GUIDE = ROOT / "docs/guide"
 ROLE = "read|write|approve|admin|monitor|audit"
 
+# The tutorial has no keys, so the roles for these commands of it are in the reference's row of their route.
+TUTORIAL_ROUTES = {"mneme cluster status": "GET /cluster/v1/status", "mneme import": "POST /cluster/v1/import"}
+
 # The commands that are not run, and why.
 SKIPPED = {
     r"make |pip install|npm install|mneme model fetch": "installs something",
@@ -159,6 +162,12 @@ def adapted(command):
     return command
 
 
+def tutorial_roles(command):
+    routes = [route for start, route in TUTORIAL_ROUTES.items() if command.startswith(start)]
+    rows = (ROOT / "docs/reference/permissions.md").read_text().splitlines()
+    return set(re.findall(rf"`({ROLE})`", "".join(row for row in rows for route in routes if f"`{route}`" in row)))
+
+
 def all_steps():
     """Returns two rounds of steps. The first follows the guide's contents."""
     pages = re.findall(r"(?m)^\| \[.*?\]\((.*?)\)", (GUIDE / "README.md").read_text())
@@ -169,6 +178,8 @@ def all_steps():
     assert not missing, f"the guide no longer has the sections {missing}"
 
     def step(place, command, shown=""):
+        if place[0] == "getting-started.md":
+            return Step(place[0], command, shown, tutorial_roles(command))
         return Step(place[0], command, shown, set(re.findall(rf"\bneeds\s+`({ROLE})`", texts[place])))
 
     steps = []
