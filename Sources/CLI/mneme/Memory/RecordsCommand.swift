@@ -134,7 +134,7 @@ struct RecordsCommand: ParsableCommand {
                 mneme records erase users/ann settings
                 mneme records erase users/ann --subtree
 
-                Erasing needs admin in ** and cannot be undone. Earlier backups and exports keep the records.
+                Erasing needs admin in the space and cannot be undone. Earlier backups and exports keep the records.
                 """)
 
         @Argument(help: "The space.") var space: Space
