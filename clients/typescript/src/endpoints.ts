@@ -18,6 +18,9 @@ const BLOCKED_PORTS = new Set([
   540, 548, 554, 556, 563, 587, 601, 636, 989, 990, 993, 995, 1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061,
   6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080,
 ]);
+// Clients share these, so that short-lived ones leave no connections behind. The application's agents may be limited.
+const POOLING = { keepAlive: true, timeout: 5000 };
+const SHARED_AGENTS = { http: new http.Agent(POOLING), https: new https.Agent(POOLING) };
 
 export interface HttpRequest {
   method: string;
@@ -67,10 +70,16 @@ export class Endpoint {
       return { status, header: (name) => headers.get(name) ?? undefined, read };
     }
     const { method, signal } = request;
-    const headers = { ...request.headers, "Cache-Control": "no-cache" };
+    const headers = { ...request.headers, "Cache-Control": "no-cache", "User-Agent": "mnemedb" };
+    const scheme = url.startsWith("https:") ? "https" : "http";
+    const agent = this.#agent ?? (this.#prefersFetch ? undefined : SHARED_AGENTS[scheme]);
     const send = (options: object) => new Promise<http.IncomingMessage>((resolve, reject) => {
-      const all = { method, headers, agent: this.#agent, ...options };
-      const sent = (url.startsWith("https:") ? https : http).request(url, all, resolve).on("error", reject);
+      const sent = { http, https }[scheme].request(url, { method, headers, agent, ...options }, (response) => {
+        // A server that refuses a large body may neither read the rest nor close the connection.
+        response.on("end", () => sent.writableFinished === false && sent.destroy());
+        resolve(response);
+      });
+      sent.on("error", reject);
       // With the option `signal`, an abort just after the response has arrived raises an error that nothing handles.
       onAbort(signal, () => sent.destroy());
       sent.end(request.body);
@@ -89,8 +98,8 @@ export class Endpoint {
 
 /** Node's `fetch` takes far more CPU time than `node:http`, but only it can be set up to use a proxy. */
 function prefersFetch(): boolean {
-  const hasProxy = Object.entries(process.env).some(([name, value]) => value && /^https?_proxy$/i.test(name));
-  return hasProxy || "bun" in process.versions || "deno" in process.versions;
+  if ("bun" in process.versions || "deno" in process.versions) return true;
+  return Object.entries(process.env).some(([name, value]) => value && /^https?_proxy$/i.test(name));
 }
 
 /** A socket address holds about 100 bytes, so a longer path is reached through a descriptor of its directory. */

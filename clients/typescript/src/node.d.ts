@@ -42,8 +42,10 @@ declare module "node:http" {
   interface IncomingMessage extends AsyncIterable<Uint8Array> {
     statusCode?: number;
     headers: Record<string, string | string[] | undefined>;
+    on(event: "end", listener: () => void): this;
   }
   interface ClientRequest {
+    writableFinished?: boolean;
     on(event: "error", listener: (error: Error) => void): this;
     end(body?: string): void;
     destroy(): void;

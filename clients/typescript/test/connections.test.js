@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { globalAgent } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -58,6 +59,15 @@ test("fetch is used only with a proxy variable, and never for a port that it blo
   assert.equal(fetched.mock.callCount(), 0);
   await connect(address).records.append("log", 1);
   assert.equal(fetched.mock.callCount(), 1);
+});
+
+test("the application's limit of connections does not hold a call up", async (t) => {
+  const { address } = await mock(t, () => {}, WRITTEN);
+  globalAgent.maxSockets = 1;
+  t.after(() => (globalAgent.maxSockets = Infinity));
+  const db = connect(address, { timeoutMs: 5000 });
+  t.after(() => db.close());
+  await Promise.race([db.records.append("log", 1), db.records.append("log", 2)]);
 });
 
 test("the timeout ends a response that never completes", async (t) => {
