@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from processes import Node, Process, Sandbox, free_port, until  # noqa: E402
+from processes import MNEME, Node, Process, Sandbox, free_port, until  # noqa: E402
 
 
 class Home(unittest.TestCase):
@@ -96,6 +96,13 @@ class Capture(Home):
         hooks.write_text(hooks.read_text().replace(" --capture-in work", ""))
         self.sandbox.run("connection", "use", "personal")
         self.capture("ann", "work")
+
+    def test_the_exact_command_of_such_an_installation_does_not_crash(self):
+        self.install("--capture")
+        event = {"hook_event_name": "Stop", "transcript_path": str(self.home / "none.jsonl"), "cwd": str(self.home)}
+        command = [MNEME, "mcp", "hook", "--client", "claude", "--file", str(self.home / ".claude.json")]
+        done = subprocess.run(command, input=json.dumps(event), env=self.sandbox.environment, text=True)
+        self.assertEqual(done.returncode, 0)
 
     def test_it_stays_when_the_file_of_its_entry_moves(self):
         self.add_team()

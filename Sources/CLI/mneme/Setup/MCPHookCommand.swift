@@ -239,6 +239,7 @@ extension MCPCommand.Hook {
         var hook = Self()
         hook.client = client
         hook.file = words[5]
+        hook.captureIn = nil
         hook.timeout = defaultTimeout
         return hook
     }
