@@ -112,7 +112,7 @@ struct FilterCostTests {
                 let now = time(Int64(seconds))
                 return (try reader.countOfNamespaces(query, now: now), try reader.count(query, now: now, limit: .max))
             }
-            #expect(fromSizes == counted)
+            #expect(fromSizes == (counted < StoreReader.Reach.scanMin ? nil : counted))
         }
     }
 

@@ -32,18 +32,21 @@ extension StoreReader {
         }
     }
 
-    /// Counts a list that selects only by namespace, from the sizes of its namespaces. Returns nil for any other list.
+    /// Counts a list that selects only by namespace, from the sizes of its namespaces.
+    /// - Returns: nil for any other list. Also if its rows are few, because this reads all expired rows of the store.
     public func countOfNamespaces(_ query: ListQuery, now: String) throws(StoreError) -> Int? {
         guard query.selectsOnlyNamespaces, viewingNamespace == nil, hidingFleet == nil, plansForFewRows,
             let directory = exactDirectory
         else { return nil }
+        let filter = RowFilter(query, readable: namespaces, directory: directory)
+        let stored = filter.namespaceRows(directory) ?? directory.count
+        guard stored >= Reach.scanMin else { return nil }
         var expired = QueryParts()
         expired.require("expires_at <= ?", .text(now))
         expired.requireNamespace(query.namespace.map(storedSpelling), orBelow: query.reachesSubtree)
         expired.requireVisible(from: visibilityScope)
         let sql = "SELECT count(*) FROM memories INDEXED BY memories_expiry \(expired.whereClause)"
-        let stored = RowFilter(query, readable: namespaces, directory: directory).namespaceRows(directory)
-        return try (stored ?? directory.count) - Int(rows(sql, expired.arguments).first ?? 0)
+        return try stored - Int(rows(sql, expired.arguments).first ?? 0)
     }
 
     func rowsByExpiry(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
