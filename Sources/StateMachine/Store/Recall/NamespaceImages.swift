@@ -15,11 +15,17 @@ struct NamespaceImage {
         heapBytes += memory.heapBytes
     }
 
-    mutating func touch(_ columns: TouchedColumns, row: Int64) {
-        if let position = position(of: row) { columns.copy(to: &memories[position]) }
+    mutating func apply(_ change: RowChange) {
+        switch change {
+        case .written(let row, let memory, _): write(memory, row: row)
+        case .touched(let row, let columns, _):
+            if let position = position(of: row) { columns.copy(to: &memories[position]) }
+        case .removed(let row): remove(row: row)
+        case .measured, .superseded, .recordText, .vectors, .vectorsRemoved: break
+        }
     }
 
-    mutating func remove(row: Int64) {
+    private mutating func remove(row: Int64) {
         guard let position = position(of: row) else { return }
         rows.remove(at: position)
         heapBytes -= memories.remove(at: position).heapBytes
@@ -38,8 +44,10 @@ struct NamespaceImage {
 /// Invariant: every image has exactly the rows of its namespace at the index of the `RecallIndex.State` that holds it.
 struct NamespaceImages {
     private struct Entry {
-        /// Nil if the namespace is too large, so that no recall tries to load it again.
+        /// Nil during the load, and if the namespace is too large, so that no recall tries to load it again.
         var image: NamespaceImage?
+        /// The log index at which a reader is loading the image, and the changes since then.
+        var load: (index: UInt64, missed: [RowChange])?
         var isUsed = true
 
         var heapBytes: Int { MemoryLayout<Entry>.stride + (image?.heapBytes ?? 0) }
@@ -61,24 +69,32 @@ struct NamespaceImages {
 
     enum Lookup {
         case found(NamespaceImage)
-        /// The caller should load the image, and `insert` it.
+        /// The caller must call `finishLoad` or `cancelLoad`.
         case wanted
         case unavailable
     }
 
-    mutating func use(_ namespace: UInt32) -> Lookup {
-        guard let position = entries.index(forKey: namespace) else { return makeRoom() ? .wanted : .unavailable }
+    /// - Parameter index: The log index of the images, at which a wanted one must be loaded.
+    mutating func use(_ namespace: UInt32, at index: UInt64) -> Lookup {
+        guard let position = entries.index(forKey: namespace) else {
+            guard makeRoom() else { return .unavailable }
+            insert(Entry(load: (index, [])), of: namespace)
+            return .wanted
+        }
         entries.values[position].isUsed = true
         return entries.values[position].image.map { .found($0) } ?? .unavailable
     }
 
-    /// - Parameter image: nil if the namespace is too large.
-    mutating func insert(_ image: NamespaceImage?, of namespace: UInt32) {
+    /// - Parameter image: The rows at `index`, or nil if the namespace is too large.
+    mutating func finishLoad(of namespace: UInt32, at index: UInt64, with image: NamespaceImage?) {
+        guard let load = entries[namespace]?.load, load.index == index else { return }
         remove(namespace)
-        let entry = Entry(image: image)
-        guard heapBytes + entry.heapBytes <= bytesMax else { return }
-        entries[namespace] = entry
-        heapBytes += entry.heapBytes
+        insert(Entry(image: image), of: namespace)
+        for change in load.missed { apply(change, to: namespace) }
+    }
+
+    mutating func cancelLoad(of namespace: UInt32, at index: UInt64) {
+        if entries[namespace]?.load?.index == index { remove(namespace) }
     }
 
     /// - Parameter directory: must not reflect `change` yet.
@@ -88,9 +104,9 @@ struct NamespaceImages {
         case .written(let row, let memory, _):
             let namespace = directory.namespaces.number(of: memory.namespace)
             if directory.packed(row)?.namespace != namespace { remove(row: row, directory) }
-            if let namespace { edit(namespace) { $0.write(memory, row: row) } }
-        case .touched(let row, let columns, _):
-            if let namespace = directory.packed(row)?.namespace { edit(namespace) { $0.touch(columns, row: row) } }
+            if let namespace { apply(change, to: namespace) }
+        case .touched(let row, _, _):
+            if let namespace = directory.packed(row)?.namespace { apply(change, to: namespace) }
         case .removed(let row): remove(row: row, directory)
         case .measured, .superseded, .recordText, .vectors, .vectorsRemoved: break
         }
@@ -100,17 +116,24 @@ struct NamespaceImages {
         guard let namespace = directory.packed(row)?.namespace else { return }
         // The number of an empty namespace is given to another one.
         guard directory.namespaces[namespace].rows > 1 else { return remove(namespace) }
-        edit(namespace) { $0.remove(row: row) }
+        apply(.removed(row: row), to: namespace)
     }
 
-    private mutating func edit(_ namespace: UInt32, _ change: (inout NamespaceImage) -> Void) {
-        guard let position = entries.index(forKey: namespace), var image = entries.values[position].image.take()
-        else { return }
+    private mutating func apply(_ change: RowChange, to namespace: UInt32) {
+        guard let position = entries.index(forKey: namespace) else { return }
+        entries.values[position].load?.missed.append(change)
+        guard var image = entries.values[position].image.take() else { return }
         heapBytes -= image.heapBytes
-        change(&image)
+        image.apply(change)
         heapBytes += image.heapBytes
         entries.values[position].image = image
         if image.heapBytes > imageBytesMax || heapBytes > bytesMax { remove(namespace) }
+    }
+
+    private mutating func insert(_ entry: Entry, of namespace: UInt32) {
+        guard heapBytes + entry.heapBytes <= bytesMax else { return }
+        entries[namespace] = entry
+        heapBytes += entry.heapBytes
     }
 
     private mutating func remove(_ namespace: UInt32) {
@@ -125,7 +148,7 @@ struct NamespaceImages {
         missCount += 1
         guard missCount >= Self.missesPerEviction * entries.count else { return false }
         missCount = 0
-        entries = entries.filter(\.value.isUsed).mapValues { Entry(image: $0.image, isUsed: false) }
+        entries = entries.filter(\.value.isUsed).mapValues { Entry(image: $0.image, load: $0.load, isUsed: false) }
         heapBytes = entries.values.reduce(0) { $0 + $1.heapBytes }
         return hasRoom
     }

@@ -42,20 +42,22 @@ extension StoreReader {
     }
 
     private func image(of namespace: NamespaceTable.Entry) throws(StoreError) -> NamespaceImage? {
-        switch withCurrentImages({ $0.use(namespace.number) }) {
-        case .found(let image): return image
-        case .unavailable, nil: return nil
-        case .wanted:
-            let image = try loadImage(of: namespace.name)
-            withCurrentImages { $0.insert(image, of: namespace.number) }
-            return image
+        let lookup = index.state.withLock { state in
+            state.appliedIndex == appliedIndex ? state.images.use(namespace.number, at: appliedIndex) : .unavailable
         }
-    }
-
-    /// Runs `body` unless the images are at another index than this reader.
-    @discardableResult
-    private func withCurrentImages<Result: Sendable>(_ body: (inout NamespaceImages) -> Result) -> Result? {
-        index.state.withLock { $0.appliedIndex == appliedIndex ? body(&$0.images) : nil }
+        switch lookup {
+        case .found(let image): return image
+        case .unavailable: return nil
+        case .wanted:
+            do {
+                let image = try loadImage(of: namespace.name)
+                index.state.withLock { $0.images.finishLoad(of: namespace.number, at: appliedIndex, with: image) }
+                return image
+            } catch {
+                index.state.withLock { $0.images.cancelLoad(of: namespace.number, at: appliedIndex) }
+                throw error
+            }
+        }
     }
 
     /// - Returns: nil if the namespace is too large.

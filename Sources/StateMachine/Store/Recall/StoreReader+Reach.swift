@@ -69,7 +69,7 @@ extension StoreReader {
         return choices.isEmpty ? nil : labeledRows(choices, countMax: Reach.rowsMax)
     }
 
-    /// Returns a recall's filter, which lists the rows in reach if they are few, and images or labels have them.
+    /// Returns a recall's filter. If few rows can match, it lists them, from the images or from `RowLabels`.
     func narrowedFilter(for query: RecallQuery, _ view: RecallView, now: String) -> RowFilter {
         var filter = RowFilter(query, now: now, directory: view.directory)
         if !hasFewRows(filter, view) {

@@ -45,6 +45,23 @@ struct NamespaceImageTests {
         #expect(found.texts.contains("amber new"))
     }
 
+    @Test func `an image gets the writes that were committed while it was loaded`() throws {
+        _ = try recall()
+        let (number, loaded) = try #require(images.all.first)
+        let index = test.store.applied().index
+        test.store.index.state.withLock { state in
+            state.images = NamespaceImages()
+            state.images.bytesMax = StoreOptions().imageBytes
+            _ = state.images.use(number, at: index)
+        }
+        try test.apply(.update(UpdateCommand(id: "m0", content: "amber changed", at: time(2))))
+        try test.apply(.update(UpdateCommand(id: "m2", namespace: "n1", at: time(2))))
+        try test.apply(.touch(touching(["m4"], at: 3)))
+        test.store.index.state.withLock { $0.images.finishLoad(of: number, at: index, with: loaded) }
+        #expect(images.all[number]?.rows.count == 9)
+        #expect(try test.store.problems().isEmpty)
+    }
+
     @Test func `an erasure removes the text from the image`() throws {
         _ = try recall()
         try test.apply(.erase(EraseCommand(id: "m0")))
@@ -67,8 +84,8 @@ struct NamespaceImageTests {
         cache.bytesMax = 100 * image.heapBytes
         func loadCount(_ namespaces: ClosedRange<UInt32>, rounds: Int) -> Int {
             repeatElement(namespaces, count: rounds).joined().count { namespace in
-                guard case .wanted = cache.use(namespace) else { return false }
-                cache.insert(image, of: namespace)
+                guard case .wanted = cache.use(namespace, at: 1) else { return false }
+                cache.finishLoad(of: namespace, at: 1, with: image)
                 #expect(cache.heapBytes <= cache.bytesMax)
                 return true
             }
