@@ -136,7 +136,7 @@ import struct RaftCore.SplitMix64
             path: "\(test.directory.path)/generation-1/state.db", mode: .readOnly, cacheBytes: 1 << 20)
         let statements = try ApplyStatements(database)
         let all = Mirror(reflecting: statements).children.compactMap { $0.value as? Statement }
-        #expect(all.count == 26)
+        #expect(all.count == 27)
         for statement in all where !statement.sql.contains("memories_fts") {
             let plan = try Statement(database: database.handle, sql: "EXPLAIN QUERY PLAN " + statement.sql)
             while try plan.step() {
