@@ -57,7 +57,7 @@ extension Meta {
     /// The highest feature level whose commands can be applied with this schema.
     package var featureLevel: UInt16 { Self.levels.last { has($0.step) }?.level ?? FeatureLevel.initial }
 
-    /// Every entry asks for the level, and a definition builds its statements anew each time.
+    /// Cached, because apply reads the level for every log entry, and `definition` allocates its statements.
     private static let levels = SchemaStep.allCases.map { (step: $0, level: $0.definition.level) }
 }
 

@@ -33,7 +33,7 @@ extension StoreReader {
     }
 
     /// Counts a list that selects only by namespace, from the sizes of its namespaces.
-    /// - Returns: nil for any other list. Also if its rows are few, because this reads all expired rows of the store.
+    /// - Returns: nil for any other list, and for a short one, whose rows cost less to count than all expired rows.
     public func countOfNamespaces(_ query: ListQuery, now: String) throws(StoreError) -> Int? {
         guard query.selectsOnlyNamespaces, viewingNamespace == nil, hidingFleet == nil, plansForFewRows,
             let directory = exactDirectory

@@ -23,7 +23,7 @@ struct RecallView {
         /// If the filter's namespaces hold at most this fraction of all rows, their rows are enumerated directly.
         /// Otherwise all rows are scanned.
         static let listedShareMax = 0.25
-        /// The index scores this many vectors in single precision for each result.
+        /// Up to this many vectors per requested result are scored directly, without a search of the index.
         static let scoredPerResultMax = 2
     }
 
