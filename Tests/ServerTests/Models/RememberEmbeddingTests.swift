@@ -87,6 +87,21 @@ private final class RecordingEmbedder: TextEmbedding {
         }
     }
 
+    /// The texts are too long for the search for another spelling, which would pass a barrier too.
+    @Test func `related memories are searched during the write, and include those that the node lacked`() async throws {
+        let service = try LocalService()
+        let text = String(repeating: "We deploy on Tuesdays. ", count: 50)
+        let first = try await remember(text, MemoryOperations(service: service))
+        let readCount = service.readCount.load(ordering: .relaxed)
+        service.delayProposal {
+            await #expect(throws: Never.self) {
+                _ = try await waitUntil("the search") { service.readCount.load(ordering: .relaxed) > readCount }
+            }
+        }
+        let behind = MemoryOperations(service: LaggingNode(ahead: service, before: try LocalService()))
+        #expect(try await remember(text + "Always.", behind)?.related.map(\.id) == [first?.id ?? ""])
+    }
+
     @Test func `a text is stored while the model hangs, and is related by its words`() async throws {
         try await withOperations { operations, _ in
             let first = try await remember("We deploy on Tuesdays", operations)

@@ -8,6 +8,15 @@ extension MemoryOperations {
     /// One model's vectors of a text, one for each passage.
     typealias EmbeddedPassages = (model: String, vectors: [[Float]])
 
+    /// The memories that are nearest to a text. One of them may be that text itself.
+    struct Nearest {
+        fileprivate static let countMax = relatedMax + 1
+
+        fileprivate let memories: [Memory]
+
+        func others(than id: String) -> [Memory] { Array(memories.filter { $0.id != id }.prefix(relatedMax)) }
+    }
+
     private static let relatedMax = 3
     /// The limits of the first search, and of a second one if too few of its hits qualify.
     private static let relatedLimits = [5, 20]
@@ -34,19 +43,20 @@ extension MemoryOperations {
         return nil
     }
 
-    /// Returns the current memories of a project that are nearest to a text which was just stored as `id`.
+    /// Finds the current memories of a project that are nearest to a text which is being stored. The caller must have
+    /// passed a read barrier.
     /// - Parameter isEmbedded: If false, only words are compared, so that the writer does not wait for the model again.
-    func related(to input: CreateInput, storedAs id: String, isEmbedded: Bool, _ caller: Caller) async -> [Memory] {
+    func related(to input: CreateInput, isEmbedded: Bool, _ caller: Caller) async -> Nearest {
         var query = Self.query(for: input.content, in: input.namespace, atLeast: Self.relatedRelevanceMin, caller)
         if !isEmbedded { query.ranking = .keyword }
         let details = FactDetails(metadata: input.metadata.objectValue ?? JSONObject(), tags: [])
-        return await nearest(query, details, replacement: (id, input.content), caller)
+        return await nearest(query, details, replacement: input.content, caller)
     }
 
     /// Returns the current memories that say nearly the same as one that was just corrected.
     func copies(of old: Memory, correctedBy new: Memory, _ caller: Caller) async -> [Memory] {
         let query = Self.query(for: old.content, in: old.namespace, atLeast: Self.copyRelevanceMin, caller)
-        return await nearest(query, FactDetails(old), replacement: (new.id, new.content), caller)
+        return await nearest(query, FactDetails(old), replacement: new.content, caller).others(than: new.id)
     }
 
     /// Runs a recall that only adds to another answer, and so never fails or forwards the request.
@@ -105,8 +115,8 @@ extension MemoryOperations {
 
     /// Returns memories that a new one could correct. Those whose metadata contradicts may be about another user.
     private func nearest(
-        _ query: RecallQuery, _ details: FactDetails, replacement: (id: String, text: String), _ caller: Caller
-    ) async -> [Memory] {
+        _ query: RecallQuery, _ details: FactDetails, replacement: String, _ caller: Caller
+    ) async -> Nearest {
         let found = await withTimeLimit(of: caller) { _ in
             var query = query
             var others: [Memory] = []
@@ -115,14 +125,13 @@ extension MemoryOperations {
                 let hits = try await self.availableHits(query, caller)
                 others = hits.filter(\.isCurrentFact).map(\.memory)
                 others.removeAll { other in
-                    other.id == replacement.id || details.contradicts(FactDetails(other))
-                        || other.isImportedTextLost(byCorrection: replacement.text)
+                    details.contradicts(FactDetails(other)) || other.isImportedTextLost(byCorrection: replacement)
                 }
-                if others.count >= Self.relatedMax || hits.count < limit { break }
+                if others.count >= Nearest.countMax || hits.count < limit { break }
             }
-            return Array(others.prefix(Self.relatedMax))
+            return others
         }
-        return found ?? []
+        return Nearest(memories: found ?? [])
     }
 }
 

@@ -78,14 +78,17 @@ extension MemoryOperations {
         try check(Validation.content(trimmed) ?? Validation.metadata(fact.metadata))
         try caller.authorize(.write)
         try fleetView.requireWriter(of: [fact.namespace], caller)
-        input.content = try await storedSpelling(of: input, in: fact.namespace, orCorrected: fact.intent != nil, caller)
+        let findsRelated = fact.findsRelated && caller.permissions.contains(.read)
+        // One barrier serves the searches for another spelling and for related memories.
+        if findsRelated { _ = try await barrier(.linearizable, caller) }
+        let reader = findsRelated ? caller.afterBarrier : caller
+        input.content = try await storedSpelling(of: input, in: fact.namespace, orCorrected: fact.intent != nil, reader)
         input.deriveTitle()
         let agentID = try self.agentID(of: caller)
         try check(input.validationError(at: self.now()) ?? fact.dateProblem(at: self.now().nanoseconds))
         if let named = fact.metadata[MetadataKey.author], named != .string(agentID) {
             throw .invalid("metadata.agent_id is reserved for the writer; send agent_id, or use another member")
         }
-        let findsRelated = fact.findsRelated && caller.permissions.contains(.read)
         let embedded = findsRelated ? await embedBeforeWriting(input, caller) : nil
         let now = try await synchronizedNow()
         let store = input.command(
@@ -95,6 +98,9 @@ extension MemoryOperations {
         commandOptions.intent = fact.intent
         let command = RememberCommand(store: store, caller: agentID, pendingID: freshID())
         let vectors = attachment(embedded, to: command.expectedText(statedAt: fact.statedAt))
+        let stored = input
+        // The search runs while the write waits for the disk and the other nodes.
+        async let nearest = findsRelated ? related(to: stored, isEmbedded: embedded != nil, reader) : nil
         let committed = try await submit(
             .remember(command), caller, at: now, vectors: vectors, commandOptions: commandOptions)
         var memory: Remembered
@@ -108,9 +114,7 @@ extension MemoryOperations {
             warnings += await lifetimeWarnings(of: memory.id, requested: expiry, caller)
         }
         memory.warning = warnings.joined(separator: " ").nonEmpty
-        if findsRelated {
-            memory.related = await related(to: input, storedAs: memory.id, isEmbedded: embedded != nil, caller)
-        }
+        memory.related = await nearest?.others(than: memory.id) ?? []
         return committed.with(.done(memory))
     }
 

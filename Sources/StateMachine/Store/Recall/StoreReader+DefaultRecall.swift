@@ -136,6 +136,7 @@ extension StoreReader {
         let centroid =
             basis.map(\.centroid) ?? CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual)
         var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil, basis: basis)
+        if query.isMemoryText == true { blend.requireAllWords() }
         func isNearestTurn() throws(StoreError) -> Bool {
             if let basis { return basis.isNearestTurn == true }
             return try isTurn(background.first?.row, view, filter)

@@ -90,7 +90,7 @@ struct ScoreBlend {
     private typealias Weights = StoreReader.Weights
 
     /// The BM25 score that counts as a full lexical match.
-    private let fullRank: Double
+    private var fullRank: Double
     private let allTermsWeight: Double
     /// The weight of the cosine similarity. The lexical score gets the remainder.
     var semanticWeight: Double
@@ -105,6 +105,9 @@ struct ScoreBlend {
         allTermsWeight = max(words.allTermsScore, least)
         semanticWeight = !hasVector ? 0 : isNonEnglish ? Weights.semanticForNonEnglish : Weights.semantic
     }
+
+    /// Counts only a row with all words as a full match, so that it hardly matters whether the store has one.
+    mutating func requireAllWords() { fullRank = max(fullRank, allTermsWeight) }
 
     /// Lets meaning decide, and the coverage of the query's words break near ties.
     mutating func useCoverage() {
