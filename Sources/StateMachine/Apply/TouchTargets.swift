@@ -38,6 +38,10 @@ struct TouchTargets {
             hasher.combine(UInt8.max)
             second = hasher.finalize()
         }
+
+        // swift-format-ignore: NoLeadingUnderscores
+        /// The dictionary would otherwise hash the hash again.
+        func _rawHashValue(seed: Int) -> Int { first ^ seed }
     }
 
     /// Times are in nanoseconds, because each text would need an allocation.

@@ -10,6 +10,8 @@ package enum RowChange {
     case written(row: Int64, Memory, MetadataFields)
     /// A recall updated the row (see `TouchCommand`).
     case touched(row: Int64, TouchedColumns, confidence: Double)
+    /// A recall changed only the row's access count and time.
+    case accessed(row: Int64, CountedAccess)
     /// The row's text was indexed and has this many words. The count is 0 for the old index, which does not count
     /// words.
     case measured(row: Int64, words: Int)
@@ -21,6 +23,14 @@ package enum RowChange {
     /// The row's vectors of one model were set or replaced.
     case vectors(row: Int64, StoredVectors)
     case vectorsRemoved(row: Int64, model: String)
+}
+
+/// The new access count and time of a row, with the other fields that its score bound depends on.
+package struct CountedAccess {
+    package var count: Int64
+    package var time: String
+    package var priority: Int64
+    package var confidence: Double
 }
 
 package struct StoredVectors: Hashable {

@@ -71,13 +71,16 @@ extension ApplyContext {
                 try write(after, row: before.row, whole: promotedOrRaised)
                 try removeAccess(row: before.row, in: before.namespace)
                 touchTargets[id]?.columns = after
+                changes.append(.touched(row: before.row, after, confidence: before.confidence))
             } else {
                 touchTargets.setAccessCount(after.accessCount, of: id)
                 try writeAccess(count: after.accessCount, at: command.at, row: before.row, in: before.namespace)
+                let access = CountedAccess(
+                    count: after.accessCount, time: command.at, priority: after.priority, confidence: before.confidence)
+                changes.append(.accessed(row: before.row, access))
             }
             written.add(namespace: before.namespace)
             digest.memoryTouched(row: before.row, after)
-            changes.append(.touched(row: before.row, after, confidence: before.confidence))
             count += 1
         }
         return .touched(count: count)

@@ -44,7 +44,7 @@ struct ModelVectors {
         case .written(let row, _, _):
             if !vectors.has(row), !refusedTexts.contains(row) { markUnembedded(row, directory) }
         case .recordText(let row): missing.add(row)
-        case .touched, .measured, .superseded: break
+        case .touched, .accessed, .measured, .superseded: break
         case .removed(let row):
             remove(row)
             clearUnembedded(row)

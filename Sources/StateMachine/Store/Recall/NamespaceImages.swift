@@ -20,6 +20,10 @@ struct NamespaceImage {
         case .written(let row, let memory, _): write(memory, row: row)
         case .touched(let row, let columns, _):
             if let position = position(of: row) { columns.copy(to: &memories[position]) }
+        case .accessed(let row, let access):
+            guard let position = position(of: row) else { return }
+            memories[position].accessCount = Int(access.count)
+            memories[position].lastAccessedAt = access.time
         case .removed(let row): remove(row: row)
         case .measured, .superseded, .recordText, .vectors, .vectorsRemoved: break
         }
@@ -105,7 +109,7 @@ struct NamespaceImages {
             let namespace = directory.namespaces.number(of: memory.namespace)
             if directory.packed(row)?.namespace != namespace { remove(row: row, directory) }
             if let namespace { apply(change, to: namespace) }
-        case .touched(let row, _, _):
+        case .touched(let row, _, _), .accessed(let row, _):
             if let namespace = directory.packed(row)?.namespace { apply(change, to: namespace) }
         case .removed(let row): remove(row: row, directory)
         case .measured, .superseded, .recordText, .vectors, .vectorsRemoved: break

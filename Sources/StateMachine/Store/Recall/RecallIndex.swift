@@ -74,6 +74,7 @@ final class RecallIndex: Sendable {
             memory.metadata.withRawBytes { state.metadata?.add(row, metadata: $0) }
             if state.metadata?.isOverfull == true { state.metadata = nil }
         case .touched(let row, let columns, let confidence): state.directory.touch(row, columns, confidence: confidence)
+        case .accessed(let row, let access): state.directory.record(access, of: row)
         case .measured(let row, let words): state.directory.measure(row, words: words)
         case .removed(let row):
             state.directory.remove(row)

@@ -108,6 +108,13 @@ struct RowDirectory {
         set(row, packed)
     }
 
+    mutating func record(_ access: CountedAccess, of row: Int64) {
+        change(row) {
+            $0.scoreBound.setWeights(
+                priority: access.priority, accessCount: access.count, confidence: access.confidence)
+        }
+    }
+
     /// Records a row's token count.
     /// - Parameter words: 0 if the count is unknown.
     mutating func measure(_ row: Int64, words: Int) { change(row) { $0.words = UInt16(exactly: words) ?? 0 } }

@@ -13,8 +13,12 @@ struct ScoreUpperBound: Hashable {
     init() {}
 
     init(priority: Int64, accessCount: Int64, confidence: Double, updated: Instant?) {
-        weights = Float(Double(priority) * 0.5 + Double(min(accessCount, 50)) * 0.1 + confidence * 2).nextUp
+        setWeights(priority: priority, accessCount: accessCount, confidence: confidence)
         updatedSeconds = updated.flatMap { UInt32(exactly: $0.seconds + 1) } ?? .max
+    }
+
+    mutating func setWeights(priority: Int64, accessCount: Int64, confidence: Double) {
+        weights = Float(Double(priority) * 0.5 + Double(min(accessCount, 50)) * 0.1 + confidence * 2).nextUp
     }
 
     /// Returns an upper bound on the sum of `StoreReader.weights` and `StoreReader.recency`.
