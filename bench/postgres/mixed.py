@@ -382,6 +382,21 @@ async def time_recall(system: System, server: int, memory: Memory, question: str
     return seconds
 
 
+async def recall_everywhere(system: System, memories: list[Memory]) -> float:
+    """Recalls once in each namespace through each server, and returns the median time."""
+    times: list[float] = []
+    for server in range(system.row.servers):
+        chance = random.Random(server)
+        client = await system.connect(server)
+        for namespace, content in {memory[0]: memory[2] for memory in memories}.items():
+            question = worded(system.row, chance, corpus.question(chance, content))
+            began = time.perf_counter()
+            await client.recall(namespace, question)
+            times.append(time.perf_counter() - began)
+        await disconnect(system, [client])
+    return statistics.median(times)
+
+
 async def measure(
     system: System, memories: list[Memory], count: int, seconds: float, seed: int, like: Round | None = None
 ) -> Round:
@@ -498,8 +513,8 @@ async def compare(name: str, systems: list[System], options: argparse.Namespace)
         # A node begins its idle work after a pause.
         await asyncio.sleep(5)
         await wait_until_quiet(system)
+        # A node may put off work until the first recall that needs it. The rounds measure the state after that.
         if row.is_wide:
-            # A node may put off work until the first recall that needs it. The rounds measure the state after that.
             slowest = max([await time_recall(system, server, *sample) for server in range(row.servers)])
             notes.append(f"{system.name}: the first recall took {slowest * 1000:.1f} ms.")
             if isinstance(system, Mneme) and system.unlinked():
@@ -508,7 +523,10 @@ async def compare(name: str, systems: list[System], options: argparse.Namespace)
                     await asyncio.sleep(0.5)
                 notes.append(f"{system.name}: the graphs were complete {time.perf_counter() - began:.0f} s later.")
             await measure(system, memories, row.servers, 1, seed=-1)
-            await wait_until_quiet(system)
+        elif row.recall_share:
+            median = await recall_everywhere(system, memories)
+            notes.append(f"{system.name}: the first recall in a namespace took {median * 1000:.1f} ms.")
+        await wait_until_quiet(system)
 
     if isinstance(systems[0], Postgres) and row.servers > 1 and row.recall_share:
         systems.insert(1, systems[0].on_standbys())
