@@ -2,13 +2,13 @@
 ///
 /// Otherwise the removal of a correction would make the text current that it replaced.
 extension ApplyContext {
-    /// Returns the live memories that a current one has replaced. An outdated text is forgotten alone.
+    /// Returns the live memories that a current one has replaced. An outdated or expired text is forgotten alone.
     func replacedTexts(of memory: Memory) throws(StoreError) -> [MemoryRow] {
         guard intends(.followsV2) else { return [] }
         let ids = try chainIDs(from: memory, toward: [.earlier])
-        guard !ids.isEmpty, try successors(of: memory, at: Timestamp.text(nanoseconds: entry.time)).isEmpty else {
-            return []
-        }
+        guard !ids.isEmpty else { return [] }
+        let now = Timestamp.text(nanoseconds: entry.time)
+        guard try !isExpired(memory, at: now), try successors(of: memory, at: now).isEmpty else { return [] }
         var rows: [MemoryRow] = []
         for id in ids { if let row = try visibleMemory(id: id) { rows.append(row) } }
         return rows
@@ -17,7 +17,13 @@ extension ApplyContext {
     /// Evaluates the removal of a memory with the texts that it has replaced.
     func evaluate(forgetting memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
         var all = try evaluate(bulkRemoving: memory, by: agent)
-        for row in try replacedTexts(of: memory) { all = try all.and(evaluate(bulkRemoving: row.memory, by: agent)) }
+        for row in try replacedTexts(of: memory) {
+            var decision = try evaluate(bulkRemoving: row.memory, by: agent)
+            if case .deny(let reason) = decision {
+                decision = .deny(reason + "; forgetting a correction archives the text that it replaced too")
+            }
+            all = all.and(decision)
+        }
         return all
     }
 

@@ -64,6 +64,7 @@ extension ApplyContext {
             return .refused(.frozen, detail: namespace)
         }
         if entry.options.isDryRun, meta.has(.historyFixes) {
+            targets += try replacedRows(beside: targets)
             var ids: [String] = []
             for number in targets.firstMatches {
                 ids += try rows("SELECT id FROM memories WHERE row = ?1", [.integer(number)]) { $0.text(0) }
@@ -72,16 +73,28 @@ extension ApplyContext {
         }
         // Later steps compare `firstIndex` with versions.
         var cursor = entry.options.step?.cursor ?? RemovalCursor(firstIndex: version)
-        for (count, number) in targets.enumerated() where !entry.options.isDryRun {
+        var count = entry.options.isDryRun ? targets.count : 0
+        for number in targets where !entry.options.isDryRun {
             if isStepFull { return .unfinished(count: count, cursor) }
             guard let row = try memory(row: number) else { continue }
             cursor.row = number
             countRemoval(of: row.memory)
-            try forget(row, archives: command.archives, reason: "forget", at: command.at)
+            count += try 1 + forget(row, archives: command.archives, reason: "forget", at: command.at).count
         }
-        guard let pageEnd else { return .counted(targets.count) }
+        guard let pageEnd else { return .counted(count) }
         cursor.row = pageEnd
-        return .unfinished(count: targets.count, cursor)
+        return .unfinished(count: count, cursor)
+    }
+
+    /// Returns the rows that do not match, but go with the texts that have replaced them.
+    private func replacedRows(beside targets: [Int64]) throws(StoreError) -> [Int64] {
+        guard intends(.followsV2) else { return [] }
+        var replaced = Set<Int64>()
+        for number in targets {
+            guard let memory = try memory(row: number)?.memory else { continue }
+            replaced.formUnion(try replacedTexts(of: memory).map(\.row))
+        }
+        return replaced.subtracting(targets).sorted()
     }
 
     private func matches(of command: ForgetCommand) throws(StoreError) -> [Int64] {
