@@ -105,7 +105,7 @@ extension ApplyContext {
     ) throws(StoreError) -> (decision: PolicyDecision, namespace: String) {
         var all = try evaluate(changing: memory).and(evaluate(successionBy: update, of: memory))
         let clearsExpiry = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
-        if clearsExpiry || (update.tier == .long && memory.tier != .long) {
+        if clearsExpiry || promotes(update, memory) {
             all = try all.and(evaluate(effect: .promote, on: memory, by: callerName))
         }
         if let expiry = update.expiresAt, !expiry.isEmpty, memory.expiresAfter(expiry) {

@@ -27,13 +27,27 @@ extension ApplyContext {
         if let end = old.expiresAt, !Timestamp.isLater(end, than: command.at) {
             return old.tier == .long ? nil : command.expiresAt
         }
-        return try extendedExpiry(of: old, requestedTier: command.tier, defaultExpiry: command.expiresAt)
+        return try promotes(command, old) ? nil : extendedExpiry(of: old, defaultExpiry: command.expiresAt)
     }
 
-    /// Returns the expiry after a write that names a tier but no expiry. A default TTL is extended to `defaultExpiry`
-    /// if that is later, an explicit expiry is kept, and a promotion to the long tier clears either.
-    func extendedExpiry(of old: Memory, requestedTier: Tier, defaultExpiry: String?) throws(StoreError) -> String? {
-        guard let end = old.expiresAt, requestedTier != .long || old.tier == .long else { return nil }
+    /// Whether a store raises a memory to the long tier. Under the rules of v2, naming that tier without an expiry also
+    /// promotes a long memory that expires.
+    func promotes(_ store: StoreCommand, _ old: Memory) -> Bool {
+        let namesOnlyTier =
+            intends(.setsFields) && !intends(.keepsTier) && !entry.options.hasExplicitExpiry(of: store.id)
+        return store.tier == .long && (old.tier != .long || old.expiresAt != nil && namesOnlyTier)
+    }
+
+    /// The same for an update.
+    func promotes(_ update: UpdateCommand, _ old: Memory) -> Bool {
+        let namesOnlyTier = intends(.followsV2) && update.expiresAt == nil
+        return update.tier == .long && (old.tier != .long || old.expiresAt != nil && namesOnlyTier)
+    }
+
+    /// Returns the expiry after a write that names no expiry and is no promotion. A default TTL is extended to
+    /// `defaultExpiry` if that is later, and an explicit expiry is kept.
+    func extendedExpiry(of old: Memory, defaultExpiry: String?) throws(StoreError) -> String? {
+        guard let end = old.expiresAt else { return nil }
         if try hasExplicitExpiry(id: old.id, expiry: end) { return end }
         return old.tier == .long ? nil : Timestamp.latest(end, defaultExpiry)
     }

@@ -126,7 +126,7 @@ extension ApplyContext {
             !MessageRow.isInbox(namespace),
             let held = try titleHolder(namespace, store.title, at: store.at)
         else { return all }
-        if store.tier == .long, held.tier != .long {
+        if promotes(store, held) {
             all = try all.and(evaluate(effect: .promote, on: held, by: agent))
         }
         if let expiry = try expiryAfterStore(store, over: held), held.expiresAfter(expiry) {

@@ -6,6 +6,7 @@ import unittest
 import uuid
 
 from team import Team
+from processes import until
 
 OLD, NEW = "Her address is 5 Elm Road", "Her address is 9 Oak Lane"
 
@@ -78,10 +79,22 @@ class Corrections(Team):
 
     def test_forgetting_by_words_takes_the_chain(self):
         new = self.correct(self.remember(OLD)["id"], NEW)["id"]
-        self.sandbox.run("forget", "-n", self.namespace, "--pattern=oak")
+        forget = ["forget", "-n", self.namespace, "--pattern=oak"]
+        self.assertRegex(self.sandbox.run(*forget, "--dry-run"), f"would forget 2 .*\n.*{NEW}.*\n.*{OLD}")
+        self.assertEqual(self.sandbox.run(*forget), "forgot 2 memories")
         self.assertEqual(self.rows(), {})
         self.sandbox.run("archive", "restore", new)
         self.assertEqual((len(self.rows()), self.current()), (2, [NEW]))
+        forget.pop()
+        self.assertIn("would forget 2 ", self.sandbox.run(*forget, "--dry-run"))
+        self.assertEqual(self.sandbox.run(*forget), "forgot 2 memories")
+
+    def test_forgetting_an_expired_replacement_leaves_the_text_that_is_current_again(self):
+        old, new = self.remember(OLD)["id"], self.remember(NEW, ttl_secs=2)["id"]
+        self.call("POST", "/api/v1/links", {"source_id": new, "target_id": old, "relation": "supersedes"})
+        until("the expiry", lambda: self.current() == [OLD])
+        self.assertEqual(self.sandbox.run("forget", "-n", self.namespace, "--pattern=oak"), "forgot 1 memories")
+        self.assertEqual(self.current(), [OLD])
 
     def test_undo_restores_what_was_there_before_the_agent(self):
         first, second = self.remember(OLD)["id"], self.correct(self.remember("Her cat is Tom")["id"], "Her cat is Tim")
@@ -119,6 +132,20 @@ class Approval(Team):
         self.assertEqual(self.send("DELETE", f"/api/v1/memories/{id}")[0], 403)
         note = {"title": "a", "content": "b", "namespace": self.namespace}
         self.assertIn("pending_id", self.call("POST", "/api/v1/memories", note, rules=False))
+
+    def test_naming_the_long_tier_is_a_promotion_of_a_long_memory_that_expires(self):
+        self.require_approval(write="any", promote="approve")
+        note = {"title": "Rota", "content": "Ann", "namespace": self.namespace}
+        id = self.call("POST", "/api/v1/memories", note | {"ttl_secs": 600}, "bob")["id"]
+        for request in ("POST", "/api/v1/memories", note), ("PUT", f"/api/v1/memories/{id}", {"content": "Ann"}):
+            method, path, body = request
+            self.call("POST", "/api/v1/memories", note | {"ttl_secs": 600}, "bob")
+            self.assertNotIn("pending_id", self.call(method, path, body, "bob"))
+            self.assertNotIn("pending_id", self.call(method, path, body | {"tier": "long"}, "bob", rules=False))
+            queued = self.call(method, path, body | {"tier": "long"}, "bob")
+            self.assertIn("expires_at", self.rows()[id])
+            self.approve(queued)
+            self.assertNotIn("expires_at", self.rows()[id])
 
     def test_she_still_waits_for_any_human(self):
         self.require_approval(approver="human")

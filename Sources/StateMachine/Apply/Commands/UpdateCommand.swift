@@ -141,8 +141,8 @@ extension ApplyContext {
         } else if meta.has(.policyEnforcement), let tier = command.tier,
             tier == .long || updated.tier != existing.memory.tier
         {
-            updated.expiresAt = try extendedExpiry(
-                of: existing.memory, requestedTier: tier, defaultExpiry: entry.options.tierDefaultExpiry)
+            let extended = try extendedExpiry(of: existing.memory, defaultExpiry: entry.options.tierDefaultExpiry)
+            updated.expiresAt = promotes(command, existing.memory) ? nil : extended
         }
         if !isExact, let metadata = command.metadata, signature?.keepsMetadata != true {
             let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
