@@ -102,6 +102,7 @@ import struct RaftCore.SplitMix64
             The token expires, so reset the password. See mneme_vectors_pending_total, http://db:5432/x, commit \
             3f786850e387550fdab836ed7e6dc881de23001b and AbstractSingletonProxyFactoryBeanDefinition.
             Second pass: tokenize, with primary_key: user_id and mysql --port=3306 -p shop.
+            My password is expired. The bearer responsibilities are listed, with token_count = 5000.
             """
         #expect(filter.redact(&plain) == 0, "\(plain)")
     }
