@@ -58,7 +58,8 @@ services:
       - create
       - --directory=/var/lib/mneme/certs
       - --nodes=mneme-1,mneme-2,mneme-3
-      - --clients=
+      - --clients
+      - ""
       - --spare-ids=50
       - --days=36500
     network_mode: none
