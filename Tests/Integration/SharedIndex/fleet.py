@@ -77,7 +77,7 @@ class Fleet(IndexTest):
         self.move(root, "org", "s2")
         root.store("saved", namespace="org/a")
         root.store("moved", namespace="org/b")
-        self.command(second.endpoint, "mneme", "backup", "create", second.data + ".tar")
+        self.command(second.endpoint, "mneme", "backup", "create", second.data + ".tar", "--shard=s2")
         root.store("lost", namespace="org/a")
         self.move(root, "org/b", "s3")
         indexer = self.indexer(second.endpoint)
