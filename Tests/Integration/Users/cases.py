@@ -307,6 +307,21 @@ class Erasure(Store):
         self.sandbox.run("erase", f"--repeat={erasures}", "--yes")
         self.assertIn("ann is back", self.left()[1])
 
+    def test_repeating_fails_until_a_single_record_is_erased_again(self):
+        self.db.records.put(["users", "ann"], "k", "secret")
+        backup, erasures = self.sandbox.home / "backup", self.sandbox.home / "erasures.jsonl"
+        self.sandbox.run("backup", str(backup))
+        self.sandbox.run("records", "erase", "users/ann", "k", "--yes")
+        erasures.write_text(self.sandbox.run("erase", "--list"))
+        data = str(self.sandbox.home / "restored")
+        self.sandbox.run("restore", f"--from={backup}", f"--data-dir={data}")
+        self.use(Node(self.sandbox, data=data), self.sandbox.environment["MNEME_API_KEY"])
+        result = self.sandbox.attempt("erase", f"--repeat={erasures}", "--yes")
+        self.assertEqual((result.returncode, result.stdout), (1, ""))
+        self.assertIn("not repeated: 1 ", result.stderr)
+        self.sandbox.run("records", "erase", "users/ann", "k", "--yes")
+        self.assertIn("nothing to erase", self.sandbox.run("erase", f"--repeat={erasures}", "--yes"))
+
     def test_a_repeated_erasure_reaches_what_was_requested_or_deleted_after_the_backup(self):
         deleted = self.db.remember("zq1 was deleted", namespace="users/bob").id
         self.sandbox.run("subtrees", "set", "users/ann/**", "--policy", POLICY)

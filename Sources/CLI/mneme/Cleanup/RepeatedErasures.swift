@@ -52,14 +52,17 @@ struct RepeatedErasures {
                 reports.append(try await cluster.eraseRecords(selection.adding("more", hasMore)))
             }
         }
-        let keyCount = ids.count { $0 == EraseRecordsCommand.erasureID }
-        if keyCount > 0 {
-            MemoryOutput.warn(
-                "not repeated: \(keyCount) erasures of single keys of records, which the list cannot name")
+        if !reports.isEmpty {
+            try await arguments.follow(
+                reports, cluster, as: .init(text: "\(reports.count) listed erasures", isEmpty: false))
         }
-        if reports.isEmpty { return print("nothing to erase: the store has nothing that the list erased later") }
-        try await arguments.follow(
-            reports, cluster, as: .init(text: "\(reports.count) listed erasures", isEmpty: false))
+        let keyCount = ids.count { $0 == EraseRecordsCommand.erasureID }
+        guard keyCount == 0 else {
+            throw ToolError(
+                "not repeated: \(keyCount) erasures of single records, which the list cannot name; "
+                    + "repeat them with `mneme records erase`")
+        }
+        if reports.isEmpty { print("nothing to erase: the store has nothing that the list erased later") }
     }
 
     private func listed() async throws -> [JSONValue] {
