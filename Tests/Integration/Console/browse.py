@@ -694,11 +694,12 @@ class Facts(OwnNode):
         ids = [self.node.remember(text, tags=tags) for text in texts for tags in ([], ["other"])]
         for text in texts:
             ids.append(self.node.correct(self.node.remember(f"Before {len(ids)}"), text))
+        long_title = self.memory(ids[10])["title"]
         for memory_id in ids:
             self.change(memory_id, "Edited")
         # The third title is that of `mneme store`, which records no hash.
         ids += [self.node.remember(texts[0]), self.node.store("Same", "Same"),
-                self.node.store(self.memory(ids[10])["title"] + "+", texts[5]),
+                self.node.store(long_title + "+", texts[5]),
                 self.node.store("Fix #0123456789ab", "Fix it"), self.node.store("The cache", "The cache is Redis")]
         titles = self.open(self.node.url).evaluate("""async (memories) => {
           delete Crypto.prototype.subtle;
@@ -754,7 +755,6 @@ class Facts(OwnNode):
 
     def test_an_edit_keeps_the_title_hidden_until_one_is_given(self):
         memory_id = self.node.remember("The password is hunter2", metadata={"user": "ann"})
-        metadata = self.memory(memory_id)["metadata"]
         page = self.open(self.node.url, f"memories?id={memory_id}")
         self.press("Edit")
         expect(page.get_by_label("Title")).to_have_value("")
@@ -762,7 +762,7 @@ class Facts(OwnNode):
         self.press("Save")
         self.shows_current_text(".results")
         expect(page.locator(".memory > .content")).to_have_text("It is in the vault")
-        self.assertLessEqual(metadata.items(), self.memory(memory_id)["metadata"].items())
+        self.assertLessEqual({"agent_id": "ada", "user": "ann"}.items(), self.memory(memory_id)["metadata"].items())
         self.press("Edit")
         page.get_by_label("Title").fill("Password")
         self.press("Save")
@@ -884,19 +884,18 @@ class CorrectingAndForgetting(OwnNode):
         expect(page.get_by_role("alert")).to_contain_text("approval")
         self.assertEqual(self.memory(old)["content"], "The office is in Bonn")
 
-    def test_a_forgotten_correction_warns_and_is_restored(self):
+    def test_a_correction_is_forgotten_and_restored_with_the_text_that_it_replaced(self):
         old = self.node.remember("The office is in Bonn")
         new = self.node.correct(old, "The office is in Graz")
         page = self.open(self.node.url, f"memories?id={new}")
         self.press("Forget")
-        self.sees("Without it, The office is in Bonn is current again")
+        self.sees("The office is in Bonn, is forgotten with it")
         self.examine("forget")
         self.press("Forget")
         self.sees("choose Restore here or under Archive")
-        expect(page.locator("#warning")).to_contain_text("current again")
-        expect(page.locator(".row .excerpt")).to_have_text(["The office is in Bonn"])
-        [archived] = self.node.call("GET", "archive")["archived"]
-        self.assertEqual(archived["archive_reason"], "forget")
+        expect(page.locator(".row .excerpt")).to_have_count(0)
+        archived = self.node.call("GET", "archive")["archived"]
+        self.assertEqual({row["id"]: row["archive_reason"] for row in archived}, {old: "forget", new: "forget"})
         self.press("Restore")
         self.press("Restore")
         expect(page.locator(f".row[data-id='{old}'] .outdated")).to_contain_text(new[:8])

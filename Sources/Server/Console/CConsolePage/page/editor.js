@@ -159,14 +159,14 @@ function adviceForRemoval(memory) {
     h('code', {}, 'mneme mine'), ' unless you edit that file.');
 }
 
-/** Names the texts that a correction has replaced, which its removal makes current again. */
-function earlierTexts(memory) {
+/** Names the texts that a correction has replaced, and what its removal does to them. */
+function earlierTexts(memory, consequence) {
   const element = h('div');
   const replaces = (link) => link.relation === 'supersedes' && link.source_id === memory.id
     && !(Date.parse(link.valid_until) <= Date.now());
   for (const link of memory.superseded_by ? [] : (memory.links ?? []).filter(replaces)) {
-    const show = (earlier) => element.append(h('p.notice.warn', {}, 'This is a correction. Without it, ',
-      h('b', { dir: 'auto' }, earlier ? shown(earlier).label : link.target_id), ' is current again, unless it has another.'));
+    const show = (earlier) => element.append(h('p.notice.warn', {}, 'This is a correction. The text that it replaced, ',
+      h('b', { dir: 'auto' }, earlier ? shown(earlier).label : link.target_id), ', ', consequence));
     optional(readMemory(link.target_id)).then(show, () => show(undefined));
   }
   return element;
@@ -182,7 +182,7 @@ export function forgetMemory(memory, done) {
   const content = [
     h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
       ' will no longer appear in results. It goes to the archive, from which you can restore it.'),
-    adviceForRemoval(memory), earlierTexts(memory),
+    adviceForRemoval(memory), earlierTexts(memory, 'is forgotten with it. Delete takes back only the correction.'),
   ];
   formDialog({ title: 'Forget this memory?', content, action: 'Forget', submit });
 }
@@ -200,7 +200,7 @@ export function deleteMemory(memory, done) {
   const content = [
     h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
       ' and its links will be deleted. You can restore the memory from its history.'),
-    adviceForRemoval(memory), earlierTexts(memory),
+    adviceForRemoval(memory), earlierTexts(memory, 'is then current again, unless it has another correction.'),
   ];
   formDialog({ title: 'Delete this memory?', content, action: 'Delete', submit, isDangerous: true });
 }

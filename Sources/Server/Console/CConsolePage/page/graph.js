@@ -44,7 +44,7 @@ function curve(span, box) {
 /** The label is HTML, which wraps a long title and ends it with an ellipsis. */
 function nodeBox({ memory, x, y, column }, { width, height }) {
   const { label } = shown(memory);
-  return svg('a', { href: place('graph', { id: memory.id }), class: column ? 'box' : 'box first', 'aria-label': label },
+  return svg('a', { href: place('graph', { id: memory.id }), class: column ? 'box' : 'box first' },
     svg('title', {}, label), svg('rect', { x, y, width, height, rx: 9 }),
     svg('foreignObject', { x, y, width, height },
       h('div', {}, h('p.name', { dir: 'auto' }, label), h('p.small', {}, memory.namespace))));
