@@ -4,7 +4,7 @@ Add an entry only where users gain from the change, and the changelog gives the 
 """
 
 NODES = "Clients and commands need nodes of 0.8.0 or later"
-COPIES = "An erasure also erases the promoted copies that still have its text"
+COPIES = "An erasure also erases the promoted copies that have one of its texts"
 DATED = "a dated fact gets approvals, warnings and safe retries like any other"
 FIELDS = "A store leaves the fields that it does not name"
 OPERATOR = "A filter with an operator that lacks its `$` is refused"
