@@ -359,7 +359,8 @@ class Project(Supervisor):
         services = json.loads(self.site.tool("docker-compose", "config", "--format=json"))["services"]
         # The nodes depend on this service, and see its volume under another path.
         command = [word.replace("/var/lib/mneme/", "") for word in services.pop("certs")["command"]]
-        self.site.call(command, 1, {})
+        # The certificates must name the addresses that stand for the containers' names here.
+        self.site.call([word.replace("mneme-", "10.0.0.") for word in command], 1, {})
         return {int(name.removeprefix("mneme-")): service for name, service in services.items()}
 
     def up(self, *names: str) -> None:
