@@ -109,7 +109,8 @@ public struct CredentialFilter: Sendable {
         ),
         (
             nameCues,
-            #"(?i)(--[a-z-]{0,20}(?:\#(names)|pass(?<=--pass)) (?!-)|\b(?:password|passphrase) is:? (?!\#(states)))\#(value)"#
+            #"(?i)(--[a-z-]{0,20}(?:\#(names)|pass(?<=--pass)) (?!-)"#
+                + #"|\b(?:password|passphrase) is:? (?!\#(states)))\#(value)"#
         ),
         (nameCues, #"(?i)(\b(?:\#(names)) (?:is:? )?)\#(isSecret)(?=\S{0,100}\d)\S{8,}"#),
         // A long run of both cases and digits. Commit hashes and UUIDs have only one case.

@@ -18,9 +18,9 @@ struct EraseSubcommand: AsyncParsableCommand {
             mneme erase --status
             mneme erase --list > erasures.jsonl
 
-            The memory may be live, archived or deleted. Its copies go too, if they have one of its texts. Erasing needs \
-            admin in its namespace, overrides policies and cannot be undone. Earlier backups and exports keep the \
-            text. The nodes continue if this command is interrupted, but one with --namespace must be repeated.
+            The memory may be live, archived or deleted. Its copies go too, if they have one of its texts. Erasing \
+            needs admin in its namespace, overrides policies and cannot be undone. Earlier backups and exports keep \
+            the text. The nodes continue if this command is interrupted, but one with --namespace must be repeated.
             """)
 
     @Argument(help: ArgumentHelp("Ids of the memories, or unique prefixes.", valueName: "id"))
