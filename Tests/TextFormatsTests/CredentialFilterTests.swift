@@ -98,11 +98,13 @@ import struct RaftCore.SplitMix64
             var text = "é🙂 " + form.replacing("%", with: secret)
             #expect(filter.redact(&text) == 1 && !text.contains(secret) && text.hasPrefix("é🙂 "), "\(text)")
         }
+        var header = "Authorization: Bearer qzkwlxvtnrbycmhd"
+        #expect(filter.redact(&header) == 1, "\(header)")
         var plain = """
             The token expires, so reset the password. See mneme_vectors_pending_total, http://db:5432/x, commit \
             3f786850e387550fdab836ed7e6dc881de23001b and AbstractSingletonProxyFactoryBeanDefinition.
             Second pass: tokenize, with primary_key: user_id and mysql --port=3306 -p shop.
-            My password is expired. The bearer responsibilities are listed, with token_count = 5000.
+            My password is expired, and token_count = 5000.
             """
         #expect(filter.redact(&plain) == 0, "\(plain)")
     }

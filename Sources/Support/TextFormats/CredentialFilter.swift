@@ -33,11 +33,10 @@ public struct CredentialFilter: Sendable {
         #"(?:(?<= = )(?:password|token)|api_key|apiKey|(?:password|token)[,;)])\#(end)"#,
     ].joined(separator: "|")
     private static let end = #"(?=[,;:.)}\]>`]{0,5}(?:\s|\z))"#
-    private static let word = #"(?-i:[a-z]{1,20})\#(end)"#
     /// Ends the name of a setting that is about a credential, such as `token_limit`.
     private static let quantities = #"(?:count|limit|length|size|ttl)\b"#
     /// Follows *the password is* in a sentence that does not give it.
-    private static let states = #"(?:expired|required|incorrect|invalid|wrong|correct|missing|stored|hashed)\#(end)"#
+    private static let states = #"(?:expired|required|incorrect|invalid|wrong|missing|stored|hashed)\#(end)"#
     private static let isSecret = #"(?!\[credential\]|(?-i:\#(code)))"#
     private static let value = #"\#(isSecret)(?:\\?"[^"\n]{1,500}"|'[^'\n]{1,500}'|[^\s"']{4,})"#
     /// The other arguments of a command, which may continue on further lines.
@@ -95,7 +94,7 @@ public struct CredentialFilter: Sendable {
         (["eyJ"], #"()(?<![\w-])eyJ[\w-]{8,}+\.[\w-]{8,}+\.[\w-]*"#),
         (
             ["bearer", "authorization"],
-            #"(?i)(\b(?:bearer|authorization: *(?:basic|token)) +)(?=\S{0,100}[\d=_]|\S{16})(?!\#(word))[\w.~+/=-]{8,}"#
+            #"(?i)(\b(?:bearer|authorization: *(?:basic|token)) +)(?=\S{0,100}[\d=_]|\S{16})[\w.~+/=-]{8,}"#
         ),
         // The value of a setting or an option whose name suggests a secret.
         (nameCues, #"(?i)((?:\#(names))(?:[_-](?!\#(quantities))\w{1,30})?\#(assignment))\#(value)"#),
