@@ -25,7 +25,7 @@ struct TextHashesCall: ShardCall {
     }
 }
 
-/// Finds and erases the promoted copies that still have the text of their source.
+/// Finds and erases the promoted copies that have one of the texts of their source.
 struct IdenticalCopies {
     let operations: MemoryOperations
 
