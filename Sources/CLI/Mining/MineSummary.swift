@@ -1,5 +1,6 @@
 import JSON
 import StoreAccess
+import TextFormats
 
 /// The outcome of `mine`. Every message that was read is either kept or left out for one reason.
 package struct MineSummary {
@@ -35,6 +36,8 @@ package struct MineSummary {
     var archivesOtherCheckouts = true
     /// The archived parts that have `ClientText`.
     var replaced = 0
+    /// When each namespace was erased, if messages from before that were left out of it.
+    var erasedNamespaces: [String: Instant] = [:]
     /// The memories of a dry run.
     package var planned: [JSONValue] = []
     /// The files that hold no conversation.
@@ -85,6 +88,11 @@ package struct MineSummary {
         var lines = ["\(saysNotes ? "Notes" : "Messages"): \(counts)"]
         for reason in Omission.allCases where omitted[reason, default: 0] > 0 {
             lines.append("  \(omitted[reason, default: 0]) \(explanation(of: reason, messagesMin: messagesMin))")
+        }
+        for (name, time) in erasedNamespaces.sorted(by: { $0.key < $1.key }) {
+            lines.append(
+                "\(name) was erased on \(Timestamp.text(time).prefix(10)), so earlier messages stay out of it. "
+                    + "To import them, give another --namespace.")
         }
         if credentials > 0 { lines.append("Texts left out because they look like credentials: \(credentials)") }
         if archived > 0 { lines.append("Archived parts that their conversations no longer have: \(archived)") }

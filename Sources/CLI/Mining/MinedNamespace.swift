@@ -65,6 +65,8 @@ final class MinedNamespace {
     let name: String
     var ledger: CaptureLedger?
     var erased = ErasedParts()
+    /// When the whole namespace was last erased. Nothing tells which messages it had then.
+    var erasedAt: Instant?
     /// The fingerprint of each conversation that this run has read, by its key.
     var seen: [String: (fingerprint: String, updatedAt: Instant?)] = [:]
     private var titles = Set<String>()

@@ -110,6 +110,7 @@ package final class Miner {
         }
         conversation.removedKeys = try await removedKeys(of: conversation, in: namespace)
         conversation.removedKeys.formUnion(try await erasedKeys(of: conversation, in: namespace))
+        conversation.removedKeys.formUnion(try await keysBeforeErasure(of: conversation, in: namespace))
         conversation.removedKeys.formUnion(try await withheldKeys(of: conversation, in: namespace))
         if options.isCapture || conversation.hasClientText {
             conversation.removedKeys.formUnion(namespace.editedKeys(of: conversation))
@@ -313,7 +314,11 @@ package final class Miner {
         if CaptureLedger.isKept(in: namespace.name) {
             namespace.ledger = try await CaptureLedger(of: namespace.name, in: store)
         }
-        try await store.forEachRow("/api/v1/memories", "memories", [("namespace", namespace.name)], namespace.add)
+        let query = [("namespace", namespace.name), ("erased_at", options.isCapture ? nil : "true")]
+        try await store.forEachPage("/api/v1/memories", query) { page in
+            page.rows("memories").forEach(namespace.add)
+            namespace.erasedAt = page.time("erased_at")
+        }
         try await namespace.ledger?.addRemovals(from: store)
     }
 

@@ -164,10 +164,14 @@ package struct StoreClient: Sendable {
     package func forEachRow(
         _ path: String, _ key: String, _ query: [(String, String?)], _ body: (JSONValue) -> Void
     ) async throws {
+        try await forEachPage(path, query) { $0.rows(key).forEach(body) }
+    }
+
+    package func forEachPage(_ path: String, _ query: [(String, String?)], _ body: (JSONValue) -> Void) async throws {
         var cursor = ""
         repeat {
             let page = try await get(path, query + [("limit", "500"), ("cursor", cursor)])
-            page.rows(key).forEach(body)
+            body(page)
             cursor = page.string("next")
         } while !cursor.isEmpty
     }

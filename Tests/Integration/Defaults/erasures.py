@@ -136,13 +136,13 @@ class Mining(Store):
     # Two messages fill a part.
     TEXTS = [f"{word} " * (4_000 // (len(word) + 1)) for word in ("one", "two", SECRET, "four", "five", "six")]
 
-    def mine(self, texts, *flags, id="chat", title="Doors"):
+    def mine(self, texts, *flags, id="chat", title="Doors", times={}):
         mapping = {
             str(n): {
                 "parent": str(n - 1) if n else None,
                 "message": {
                     "author": {"role": "assistant" if n % 2 else "user"},
-                    "create_time": 1.7e9 + n,
+                    "create_time": times.get(n, 1.7e9 + n),
                     "content": {"parts": [text]},
                 },
             }
@@ -157,14 +157,26 @@ class Mining(Store):
 
     def test_erased_messages_stay_out_of_the_next_export(self):
         for id in "chat", "":
-            self.mine(self.TEXTS[:4], id=id)
+            self.mine(self.TEXTS[:4], "-n", f"of-{id}", id=id)
             self.erase_all_with(SECRET)
             for _ in range(2):
-                self.assertIn("removed", self.mine([*self.TEXTS[:4], "seven"], id=id))
+                self.assertIn("removed", self.mine([*self.TEXTS[:4], "seven"], "-n", f"of-{id}", id=id))
                 self.assertEqual(self.stored(), ["one", "two", "seven"])
                 self.assertEqual(len(self.contents()), 2)
             self.assert_in_no_file(SECRET)
-            self.said("erase", "--namespace=chatgpt-export", "--yes")
+            self.said("erase", f"--namespace=of-{id}", "--yes")
+
+    def test_the_messages_of_an_erased_namespace_stay_out_and_later_ones_are_stored(self):
+        self.mine(self.TEXTS, "-n", "users/ann/chats")
+        self.said("erase", "--namespace=users/ann", "--yes")
+        times = {len(self.TEXTS): time.time() + 2}
+        for _ in range(2):
+            said = self.mine([*self.TEXTS, "seven"], "-n", "users/ann/chats", times=times)
+            self.assertIn("users/ann/chats was erased", said)
+            self.assertEqual(self.stored(), ["seven"])
+        self.assert_in_no_file(SECRET)
+        self.assertNotIn("was erased", self.mine(self.TEXTS, "-n", "users/anna"))
+        self.assertIn(SECRET, self.stored())
 
     def test_a_forgotten_namespace_is_mined_afresh_without_them(self):
         self.mine(self.TEXTS)

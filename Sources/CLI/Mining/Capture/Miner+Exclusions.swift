@@ -41,6 +41,17 @@ extension Miner {
         return keys
     }
 
+    /// An erased namespace is taken to have held all that was said before its erasure.
+    func keysBeforeErasure(of conversation: Conversation, in namespace: MinedNamespace) async throws -> [String] {
+        guard conversation.note == nil, let time = namespace.erasedAt, conversation.hasMessage(until: time) else {
+            return []
+        }
+        let stored = try await texts(of: namespace.memories(of: conversation))
+        let keys = conversation.keys(until: time, missingFrom: stored, isGuess: true)
+        if !keys.isEmpty { summary.erasedNamespaces[namespace.name] = time }
+        return keys
+    }
+
     /// Returns the keys of the pieces that the namespace lacks, although this machine may have captured them before.
     func withheldKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> [String] {
         guard let log = deliveries else { return [] }

@@ -65,9 +65,13 @@ enum MemoryRoutes {
         let page = try await call.operations.list(list, counts: query.bool("total") ?? false, call.caller)
         let wantsRemoved = try query.bool("removed_captures") == true
         let removed = wantsRemoved ? try await call.operations.removedCaptures(in: list.namespace, call.caller) : nil
+        let wantsErasure = try query.bool("erased_at") == true
+        let erasure =
+            wantsErasure ? try await call.operations.lastErasure(ofNamespace: list.namespace, call.caller) : nil
         return try await call.response(
             page.value.fields(hasCursor: cursor != nil) { PageCursor(after: $0, in: order) }
                 .adding("removed_captures", removed)
+                .adding("erased_at", erasure)
                 .adding("superseded_by", supersessions(in: page.value, call))
                 .adding("warning", call.ignoredFields(besides: Shapes.listing))
                 .adding("total", page.value.total.map { JSONValue.count($0.count) })
@@ -313,10 +317,12 @@ private enum Shapes {
         "author?": .text.described("Like `agent_id`, but also matches the name with any `:pid-` suffix."),
         "total?": .flag.described("Count the memories of all pages."),
         "removed_captures?": .flag.described("For capture: add the records that removed parts of `namespace` lack."),
+        "erased_at?": .flag.described("For `mneme mine`: add when `namespace` was last erased as a whole."),
     ])
     static let listed: Shape = [
         "next?": .next, "total?": .count.described("Counting may stop at \(PageLimits.totalMax)."),
         "total_is_exact?": .flag.described("False if there are more than `total`."),
         "removed_captures?": .anyObject.described("The value of each missing or outdated record, by memory id."),
+        "erased_at?": Shape.time.orNull.described("Null if `namespace` was never erased as a whole."),
     ]
 }

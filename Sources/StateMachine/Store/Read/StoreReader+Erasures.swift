@@ -56,6 +56,23 @@ extension StoreReader {
         } ?? false
     }
 
+    /// Returns when a namespace was last erased as a whole, by itself or with one above it. Such an erasure ends with
+    /// that of its records and their labels.
+    public func lastErasure(ofNamespace namespace: String) throws(StoreError) -> String? {
+        guard canRead(namespace) else { return nil }
+        var labels: [String] = []
+        var times: [String] = []
+        for label in namespace.split(separator: "/") {
+            labels.append(String(label))
+            var command = EraseRecordsCommand(RecordSelection(RecordSpace(labels), isPrefix: true))
+            command.includesLabels = true
+            times += try database.rows("SELECT at FROM erasures WHERE id = ?1", [.text(command.listedID)]) {
+                $0.text(0)
+            }
+        }
+        return times.max()
+    }
+
     /// Whether the caller of the latest erasure has announced more.
     public func expectsMoreErasures() throws(StoreError) -> Bool {
         try scrubReport(of: ReportScrubCommand.erasureSeries).finished > 0
