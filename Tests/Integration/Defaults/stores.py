@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import unittest
+from datetime import datetime, timedelta
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -183,6 +184,22 @@ class Peers(Home):
         self.assertEqual(daemon.child.wait(20), 1)
         self.assertIn("--quorum-peers", daemon.log())
         self.assertEqual(peer.call("GET", "/api/v1/memories")["memories"], [])
+
+    def test_a_text_that_only_got_a_new_time_is_not_archived_by_the_next_edit(self):
+        node = self.node()
+
+        def push(row, seconds, **fields):
+            time = (datetime.fromisoformat(row["updated_at"][:19]) + timedelta(seconds=seconds)).isoformat() + "Z"
+            body = {"sender_agent_id": "peer", "memories": [row | {"updated_at": time}]}
+            node.call("POST", "/api/v1/sync/push", body | fields)
+
+        for title, change in ("restored", {}), ("tagged", {"tags": ["urgent"]}):
+            row = node.call("GET", "/api/v1/memories/" + node.store(title, title))["memory"]
+            push(row | change, 2)
+            known = {row["id"]: [row["updated_at"]]}
+            push(row | {"content": "edited"}, 3, sender_store_id="0123456789abcdef", version_times=known)
+        self.assertEqual(self.contents(f"--endpoints={node.endpoint}"), ["edited", "edited"])
+        self.assertEqual(self.contents(f"--endpoints={node.endpoint}", table="archived"), ["tagged"])
 
     def test_only_an_edit_that_loses_to_one_made_apart_is_archived(self):
         ports = [free_port(), free_port()]

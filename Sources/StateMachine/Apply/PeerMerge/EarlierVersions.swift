@@ -46,8 +46,19 @@ extension ApplyContext {
     /// - Parameter known: The times of that writer's versions, or nil if it sent none.
     func archive(_ shown: Memory, unlessAmong known: [Int64]?, of incoming: Memory, at: String) throws(StoreError) {
         guard let known, incoming.isNewer(than: shown), !incoming.content.hasSameBytes(as: shown.content),
-            !known.contains(Timestamp.parse(shown.updatedAt) ?? .min)
+            try !hasHadFields(of: shown, atAnyOf: known)
         else { return }
         try saveToArchive(shown, reason: ArchiveInfo.replacedReason, at: at)
+    }
+
+    /// A memory can get a new time without an edit, as when a v0.6.3 peer restores it.
+    private func hasHadFields(of memory: Memory, atAnyOf times: [Int64]) throws(StoreError) -> Bool {
+        var isFound = false
+        try database.forEachVersion(of: memory.id, below: Change.indexMax) { version in
+            guard version.hasSameWrittenFields(as: memory) else { return false }
+            isFound = times.contains(Timestamp.parse(version.updatedAt) ?? .min)
+            return !isFound
+        }
+        return isFound
     }
 }
