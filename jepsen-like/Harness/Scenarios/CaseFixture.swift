@@ -149,6 +149,9 @@ struct CaseFixture: Sendable {
 
     // MARK: Clocks
 
+    /// A node that is more than ten seconds off uses the cluster time, so a larger offset would reach no timestamp.
+    static let toleratedSkewSeconds: Int64 = 9
+
     /// Sets the offset of a node's wall clock. 0 restores the correct time.
     func setClock(_ node: CaseNode, secondsAhead seconds: Int64) async throws(CaseFailure) {
         guard let shims = mneme.options.shims else { throw .unprovoked("the clock shim is not loaded") }

@@ -12,8 +12,8 @@ extension NamedCase {
             legacyBehaviour: "it fetches the bad ones for ever",
             run: poisonRows),
         NamedCase(
-            "S17", "a clock was an hour ahead for a single write",
-            legacyBehaviour: "nothing written in the next hour arrives",
+            "S17", "a clock was ahead for a single write",
+            legacyBehaviour: "nothing written before that time arrives",
             hasShims: true, run: futureTime),
         NamedCase(
             "S18", "a restart names the peers in another order",
@@ -99,9 +99,9 @@ extension NamedCase {
 
     @Sendable private static func futureTime(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
-        // 1. B's clock is an hour ahead for a single write, which A receives.
+        // 1. B's clock is ahead for a single write, which A receives.
         try await fixture.makeLeader(b)
-        try await fixture.setClock(b, secondsAhead: 3_600)
+        try await fixture.setClock(b, secondsAhead: CaseFixture.toleratedSkewSeconds)
         let first = try await b.create("of the future")
         try await fixture.setClock(b, secondsAhead: 0)
         try await fixture.everywhere("the first title", is: "of the future") { await $0.memory(first, "title") }

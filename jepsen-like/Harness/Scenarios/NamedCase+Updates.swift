@@ -8,7 +8,7 @@ extension NamedCase {
             legacyBehaviour: "one change vanishes, both are acknowledged",
             run: concurrentUpdates),
         NamedCase(
-            "S2", "a node whose clock is an hour ahead wrote last",
+            "S2", "a node whose clock is ahead wrote last",
             legacyBehaviour: "acknowledged updates lose to the future timestamp",
             hasShims: true, run: skewedClock),
         NamedCase(
@@ -60,9 +60,9 @@ extension NamedCase {
 
     @Sendable private static func skewedClock(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
-        // 1. B leads, and its clock is an hour ahead. M is written through B.
+        // 1. B leads, and its clock is ahead. M is written through B.
         try await fixture.makeLeader(b)
-        try await fixture.setClock(b, secondsAhead: 3_600)
+        try await fixture.setClock(b, secondsAhead: CaseFixture.toleratedSkewSeconds)
         let id = try await b.create("M", ["content": "old"])
         // 2. A's clock is correct, so its later write has an earlier timestamp.
         let later = try await a.create("N")
@@ -189,8 +189,8 @@ extension NamedCase {
 
     @Sendable private static func restoreUnderSkew(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, c) = (fixture.a, fixture.c)
-        // 1. C's clock is ten minutes ahead.
-        try await fixture.setClock(c, secondsAhead: 600)
+        // 1. C's clock is ahead.
+        try await fixture.setClock(c, secondsAhead: CaseFixture.toleratedSkewSeconds)
         let (early, id) = (try await c.create("by C"), try await a.create("M", ["content": "old"]))
         let times = (
             await a.memory(early, "created_at").stringValue ?? "", await a.memory(id, "created_at").stringValue ?? ""
@@ -202,7 +202,7 @@ extension NamedCase {
         try await a.send("POST", "/api/v1/archive/\(id)/restore").expect(200)
         let restored = try await fixture.everywhere("the restored row") { await $0.memory(id) }
         try fixture.expect("the tier of the restored row", restored["tier"] ?? .null, is: "long")
-        // 3. A updates M within those ten minutes, C becomes the leader, and A is restarted from its state on disk.
+        // 3. A updates M before the time of that write, C becomes the leader, and A is restarted from its state on disk.
         try await a.update(id, ["content": "x"]).expect(200)
         try await fixture.makeLeader(c)
         try await fixture.kill(a)
