@@ -62,7 +62,21 @@ extension OperatorRun {
         }
     }
 
+    /// A former root still directs the shards that have not heard of its successor, and can finish a move to itself.
+    private func excuseNotesMovedToFormerRoot() {
+        guard let root = members[Self.root],
+            present.allSatisfy({ $0 === root || $0.fleet?.shard(named: Self.root)?.identity != root.store.identity })
+        else { return }
+        for former in clusters where former.name == Self.root && former !== root && !former.isDismissed {
+            let moved = former.notes.filter {
+                former.fleet?.owns($0.namespace) == true && root.fleet?.owns($0.namespace) == false
+            }
+            owed.subtract(moved.subtracting(present.flatMap(\.notes)))
+        }
+    }
+
     func checkOwedNotes() {
+        excuseNotesMovedToFormerRoot()
         guard let title = owed.subtracting(present.flatMap(\.notes)).map(\.title).min() else { return }
         violate(.durability, "no shard has the note \(title) any more")
     }
