@@ -63,11 +63,9 @@ enum MemoryRoutes {
         list.filter = try query.filter()
         let wantsVersions = try query.bool("versions") ?? false
         let page = try await call.operations.list(list, counts: query.bool("total") ?? false, call.caller)
-        let wantsRemoved = try query.bool("removed_captures") == true
-        let removed = wantsRemoved ? try await call.operations.removedCaptures(in: list.namespace, call.caller) : nil
-        let wantsErasure = try query.bool("erased_at") == true
-        let erasure =
-            wantsErasure ? try await call.operations.lastErasure(ofNamespace: list.namespace, call.caller) : nil
+        let removals = NamespaceRemovals(call.caller, on: call.operations)
+        let removed = try query.bool("removed_captures") == true ? try await removals.captures(in: list.namespace) : nil
+        let erasure = try query.bool("erased_at") == true ? try await removals.lastErasure(of: list.namespace) : nil
         return try await call.response(
             page.value.fields(hasCursor: cursor != nil) { PageCursor(after: $0, in: order) }
                 .adding("removed_captures", removed)

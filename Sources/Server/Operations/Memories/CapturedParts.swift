@@ -12,35 +12,6 @@ extension MemoryOperations {
         return versions.filter { $0.isMined && namespaces.insert($0.namespace).inserted }
     }
 
-    /// Returns the entries that the `CaptureLedger` of a namespace lacks for removed memories, by memory id.
-    public func removedCaptures(in namespace: String?, _ caller: Caller) async throws(OperationError) -> JSONValue {
-        guard let namespace else { throw .invalid("removed_captures needs a namespace") }
-        let now = now().nanoseconds
-        return try await readOnOwner(of: namespace, "removed captures", caller) { reader throws(StoreError) in
-            JSONValue.object(try reader.removedCaptures(in: namespace, at: now))
-        }
-    }
-
-    /// Returns when a namespace was last erased as a whole, or null. That also erased the records of its erased parts.
-    public func lastErasure(ofNamespace namespace: String?, _ caller: Caller) async throws(OperationError) -> JSONValue
-    {
-        guard let namespace else { throw .invalid("erased_at needs a namespace") }
-        return try await readOnOwner(of: namespace, "erased namespace", caller) { reader throws(StoreError) in
-            JSONValue.nullable(try reader.lastErasure(ofNamespace: namespace))
-        }
-    }
-
-    private func readOnOwner(
-        of namespace: String, _ name: String, _ caller: Caller, _ body: @escaping Read<JSONValue>
-    ) async throws(OperationError) -> JSONValue {
-        try await read(within: ShardReach(namespace, orBelow: false), caller) { caller throws(OperationError) in
-            try await read(name, caller, body).value
-        } acrossShards: { () throws(OperationError) in
-            try fleetView.requireOwner(of: namespace, caller)
-            throw .unavailable("\(namespace) is on another shard, or is moving there")
-        }
-    }
-
     /// Writes the record that keeps a part out of its namespace, while its conversation is still known.
     /// A failure is only logged, because a full disk must not prevent an erasure.
     func recordErasure(ofPart part: Memory, _ caller: Caller) async {
