@@ -193,6 +193,8 @@ struct Conversation {
 
     func hasMessage(until time: Instant) -> Bool { messages.contains { isSaid($0, until: time) == true } }
 
+    func mayHaveMessage(until time: Instant) -> Bool { messages.contains { isSaid($0, until: time) != false } }
+
     /// Returns until when messages may have been captured by some time. Capture follows a turn, so one that was still
     /// running does not count.
     func endOfTurns(by time: Instant) -> Instant? {

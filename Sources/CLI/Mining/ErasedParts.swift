@@ -35,14 +35,6 @@ struct ErasedParts {
     private static func origin(of conversation: Conversation) -> String {
         String(conversation.id.prefix { $0 != "#" }).fingerprint
     }
-
-    /// Whether this is a note of which a part was erased, and whose file has not changed since it was mined.
-    func hasUnchanged(_ conversation: Conversation) -> Bool {
-        guard let note = conversation.note, let mined = time(of: conversation),
-            let changed = Files.status(note.location)?.st_mtim
-        else { return false }
-        return Instant(seconds: Int64(changed.tv_sec), nanoseconds: Int64(changed.tv_nsec)) <= mined
-    }
 }
 
 extension StoreClient {

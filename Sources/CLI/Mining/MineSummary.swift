@@ -91,7 +91,7 @@ package struct MineSummary {
         }
         for (name, time) in erasedNamespaces.sorted(by: { $0.key < $1.key }) {
             lines.append(
-                "\(name) was erased on \(Timestamp.text(time).prefix(10)), so earlier messages stay out of it. "
+                "\(name) was erased on \(Timestamp.text(time).prefix(10)), so older or undated texts stay out of it. "
                     + "To import them, give another --namespace.")
         }
         if credentials > 0 { lines.append("Texts left out because they look like credentials: \(credentials)") }

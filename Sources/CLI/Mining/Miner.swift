@@ -96,7 +96,7 @@ package final class Miner {
         if options.onlyCleans { return try await clean(conversation, in: namespace) }
         if let note = conversation.note { count(note, of: conversation, in: namespace) }
         namespace.adoptFormerIDs(of: conversation)
-        if namespace.erased.hasUnchanged(conversation) {
+        if isErasedNote(conversation, in: namespace) {
             namespace.seen[MinedNamespace.key(conversation.format.source, conversation.id)] = ("", nil)
             return summary.skip(conversation, .removed)
         }
@@ -110,7 +110,6 @@ package final class Miner {
         }
         conversation.removedKeys = try await removedKeys(of: conversation, in: namespace)
         conversation.removedKeys.formUnion(try await erasedKeys(of: conversation, in: namespace))
-        conversation.removedKeys.formUnion(try await keysBeforeErasure(of: conversation, in: namespace))
         conversation.removedKeys.formUnion(try await withheldKeys(of: conversation, in: namespace))
         if options.isCapture || conversation.hasClientText {
             conversation.removedKeys.formUnion(namespace.editedKeys(of: conversation))

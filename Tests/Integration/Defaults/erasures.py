@@ -178,6 +178,27 @@ class Mining(Store):
         self.assertNotIn("was erased", self.mine(self.TEXTS, "-n", "users/anna"))
         self.assertIn(SECRET, self.stored())
 
+    def test_the_notes_of_an_erased_namespace_stay_out_until_their_files_change(self):
+        self.write("notes/door.md", SECRET)
+        self.write("notes/lift.md", "one lift works")
+        self.said("mine", "notes", "-n", "house")
+        self.said("erase", "--namespace=house", "--yes")
+        time.sleep(0.05)
+        self.write("notes/lift.md", "two lifts work")
+        for _ in range(2):
+            self.assertIn("house was erased", self.said("mine", "notes", "-n", "house"))
+            self.assertEqual(self.contents(), ["two lifts work"])
+        self.assert_in_no_file(SECRET)
+
+    def test_an_undated_chat_stays_out_of_an_erased_namespace(self):
+        turns = [{"sender": sender, "text": SECRET} for sender in ("human", "assistant", "human")]
+        export = self.write("conversations.json", json.dumps([{"uuid": "chat", "chat_messages": turns}]))
+        self.said("mine", export, "-n", "house")
+        self.assertEqual(self.stored(), [SECRET])
+        self.said("erase", "--namespace=house", "--yes")
+        self.assertIn("house was erased", self.said("mine", export, "-n", "house"))
+        self.assert_in_no_file(SECRET)
+
     def test_a_forgotten_namespace_is_mined_afresh_without_them(self):
         self.mine(self.TEXTS)
         self.erase_all_with(SECRET)

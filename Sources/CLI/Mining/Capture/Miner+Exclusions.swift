@@ -26,30 +26,34 @@ extension Miner {
         return known()
     }
 
-    /// An erased part without keys is taken to have held all of its time that no other part holds.
+    /// An erased part without keys, or an erased namespace, is taken to have held all of its time that no other part
+    /// holds. A message without a date may have any age.
     func erasedKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> Set<String> {
-        var keys = namespace.erased.keys.intersection(conversation.pieces.flatMap(\.keys))
-        if conversation.note == nil, let until = namespace.erased.time(of: conversation) {
-            // The parts may be from a run that kept credentials.
-            let stored = try await texts(of: namespace.memories(of: conversation)).mapValues { text in
-                var text = text
-                _ = filter?.redact(&text)
-                return text
-            }
-            keys.formUnion(conversation.keys(until: until, missingFrom: stored, isGuess: false))
+        let keys = namespace.erased.keys.intersection(conversation.pieces.flatMap(\.keys))
+        let times = [namespace.erased.time(of: conversation), namespace.erasedAt]
+        guard conversation.note == nil, let until = times.compactMap(\.self).max() else { return keys }
+        guard conversation.mayHaveMessage(until: until) else { return keys }
+        // The parts may be from a run that kept credentials.
+        let stored = try await texts(of: namespace.memories(of: conversation)).mapValues { text in
+            var text = text
+            _ = filter?.redact(&text)
+            return text
         }
-        return keys
+        let missing = conversation.keys(until: until, missingFrom: stored, isGuess: false)
+        if !missing.isEmpty { summary.erasedNamespaces[namespace.name] = namespace.erasedAt }
+        return keys.union(missing)
     }
 
-    /// An erased namespace is taken to have held all that was said before its erasure.
-    func keysBeforeErasure(of conversation: Conversation, in namespace: MinedNamespace) async throws -> [String] {
-        guard conversation.note == nil, let time = namespace.erasedAt, conversation.hasMessage(until: time) else {
-            return []
+    /// Whether this is a note that may have been erased, and whose file has not changed since.
+    func isErasedNote(_ conversation: Conversation, in namespace: MinedNamespace) -> Bool {
+        guard let note = conversation.note, let status = Files.status(note.location) else { return false }
+        let changed = Instant(seconds: Int64(status.st_mtim.tv_sec), nanoseconds: Int64(status.st_mtim.tv_nsec))
+        if let mined = namespace.erased.time(of: conversation), changed <= mined { return true }
+        guard let erased = namespace.erasedAt, changed <= erased, namespace.memories(of: conversation).isEmpty else {
+            return false
         }
-        let stored = try await texts(of: namespace.memories(of: conversation))
-        let keys = conversation.keys(until: time, missingFrom: stored, isGuess: true)
-        if !keys.isEmpty { summary.erasedNamespaces[namespace.name] = time }
-        return keys
+        summary.erasedNamespaces[namespace.name] = erased
+        return true
     }
 
     /// Returns the keys of the pieces that the namespace lacks, although this machine may have captured them before.
