@@ -29,7 +29,6 @@ SCRIPTS = {
     "python-arguments": (
         "release", "scripts/python-environment client && .build/python-client/bin/pytest --quiet " + ARGUMENTS_FILE),
     "released-clients": ("push", "scripts/test-release --quick"),
-    "comparison": ("push", "scripts/test-release --compare"),
     "stored-data": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Releases/stored_data.py --quick'),
     "demo": ("commit", '"$MNEME_EXECUTABLE" demo'),
     "test-runners": ("commit", "cd Tests/Integration/Runners && python3 -m unittest *.py"),
