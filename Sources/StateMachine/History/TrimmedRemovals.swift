@@ -15,6 +15,12 @@ package enum TrimmedRemovals: Int64, CaseIterable {
     }
 }
 
+extension Change {
+    /// An SQL condition for purges and erasures.
+    package static let isFinalRemovalSQL = "kind IN (\(ChangeKind.purged.rawValue), \(ChangeKind.erased.rawValue))"
+    static let finalRemovalIndex = "CREATE INDEX changes_final_removal ON changes (id) WHERE \(isFinalRemovalSQL)"
+}
+
 extension Table {
     static let trimmedRemovals = Table(
         191, "trimmed_removals", key: ["kind"], ["at"], move: .stays, export: .omitted, erase: .nothing)
@@ -24,10 +30,8 @@ extension ApplyContext {
     /// Call this before a change is removed from the audit log.
     func noteTrimming(ofChange number: Int64) throws(StoreError) {
         guard meta.has(.notesTrimmedRemovals) else { return }
-        let kinds = "\(ChangeKind.purged.rawValue), \(ChangeKind.erased.rawValue)"
-        let id = try row("SELECT id FROM changes WHERE number = ?1 AND kind IN (\(kinds))", [.integer(number)]) {
-            $0.text(0)
-        }
+        let sql = "SELECT id FROM changes WHERE number = ?1 AND \(Change.isFinalRemovalSQL)"
+        let id = try row(sql, [.integer(number)]) { $0.text(0) }
         if let id { try noteTrimming(of: id == EraseRecordsCommand.erasureID ? .records : .memories) }
     }
 

@@ -45,7 +45,8 @@ package enum SchemaStep: Int64, CaseIterable, Sendable {
                 FeatureLevel.removals, [.trimmedRemovals, .legacyPeer],
                 [TrimmedRemovals.definition, Table.legacyPeerDefinition]
             )
-        case .trustedTime: (FeatureLevel.trustedTime, [], ApplyContext.factIndexes + [Change.agentIndex])
+        case .trustedTime:
+            (FeatureLevel.trustedTime, [], ApplyContext.factIndexes + [Change.agentIndex, Change.finalRemovalIndex])
         }
     }
 }

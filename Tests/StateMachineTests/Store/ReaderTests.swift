@@ -61,6 +61,19 @@ import Testing
         #expect(plan.first == "SCAN changes")
     }
 
+    @Test func `finding the erased namespaces does not read the changes of other memories`() throws {
+        let test = try TestStore.readable()
+        try test.apply(.store(storing("erased", namespace: "a")))
+        try test.apply(.erase(EraseCommand(id: "erased")))
+        try test.apply((0..<1_000).map { envelope(.store(storing("m\($0)", namespace: "b"))) })
+        let (erased, steps) = try test.read { (reader) throws(StoreError) in
+            _ = takeSteps(reader.database)
+            return (try reader.removals(in: ["a", "b"]).erasedNamespaces, takeSteps(reader.database))
+        }
+        #expect(erased == ["a"])
+        #expect(steps < 1_000)
+    }
+
     @Test func `list orders by priority, update and id, and filters exactly`() throws {
         let test = try TestStore.readable()
         try test.apply([

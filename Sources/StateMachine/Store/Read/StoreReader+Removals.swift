@@ -31,7 +31,7 @@ private struct ErasedSpaces {
 
 /// Reads removals from the audit log and the archive, so each is known only as long as they keep it.
 extension StoreReader {
-    /// Returns the removals in some namespaces. It reads their audit log, whose length is limited, and their archive.
+    /// Returns the removals in some namespaces. It reads the removals in the audit log, and their archive.
     public func removals(in namespaces: Set<String>) throws(StoreError) -> Removals {
         var removals = Removals()
         guard !namespaces.isEmpty else { return removals }
@@ -45,16 +45,18 @@ extension StoreReader {
             if namespaces.contains(name.namespace) { removals.deleted.insert(name) }
             return true
         }
-        let kinds = [ChangeKind.purged, .erased].map { "\($0.rawValue)" }.joined(separator: ", ")
+        // The memory may have moved to another namespace before its removal.
+        try database.scan(
+            """
+            SELECT DISTINCT namespace FROM changes INDEXED BY changes_id
+            WHERE id IN (SELECT id FROM changes WHERE \(Change.isFinalRemovalSQL))
+            AND id NOT IN ('', ?1) AND namespace IS NOT NULL
+            """, [.text(EraseRecordsCommand.erasureID)]
+        ) { row in
+            if namespaces.contains(row.text(0)) { removals.erasedNamespaces.insert(row.text(0)) }
+            return true
+        }
         for namespace in namespaces {
-            // The memory may have moved to another namespace before its removal.
-            let removal = try database.row(
-                """
-                SELECT 1 FROM changes here WHERE namespace = ?1 AND id NOT IN ('', ?2)
-                AND EXISTS (SELECT 1 FROM changes INDEXED BY changes_id WHERE id = here.id AND kind IN (\(kinds))) LIMIT 1
-                """, [.text(storedSpelling(namespace)), .text(EraseRecordsCommand.erasureID)]
-            ) { _ in true }
-            if removal != nil { removals.erasedNamespaces.insert(namespace) }
             try database.scan(
                 "SELECT title FROM archive WHERE namespace = ?1 AND archive_reason <> ?2",
                 [.text(storedSpelling(namespace)), .text(ArchiveInfo.expiredReason)]
