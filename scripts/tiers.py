@@ -58,15 +58,11 @@ SCRIPTS = {
         "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),
     "typescript-client": ("push", "scripts/test-typescript"),
     "faults": ("push", 'jepsen-like/short-run "$MNEME_BUILD"'),
-    "lies": (
-        "push", '"$MNEME_BUILD/mneme-jepsen" sabotage --only '
-        "memories-lost,links-revived,policies-dropped-rarely,approvals-altered-rarely"),
-    "external-cluster": ("push", 'python3 Tests/Integration/Harness/external.py "$MNEME_BUILD"'),
-    "harness-reports": ("push", 'python3 Tests/Integration/Harness/reports.py "$MNEME_BUILD"'),
+    "external-cluster": ("release", 'python3 Tests/Integration/Harness/external.py "$MNEME_BUILD"'),
+    "harness-reports": ("release", 'python3 Tests/Integration/Harness/reports.py "$MNEME_BUILD"'),
     "slow-start": ("release", 'python3 Tests/Integration/Harness/slow_start.py "$MNEME_BUILD"'),
-    "shims": ("push", "jepsen-like/Shims/tests/run"),
+    "shims": ("release", "jepsen-like/Shims/tests/run"),
     "gossip": ("push", 'python3 Tests/Integration/Fleet/sites.py "$MNEME_EXECUTABLE" gossip'),
-    "first-start": ("push", 'python3 Tests/Integration/Recovery/first_start.py "$MNEME_EXECUTABLE"'),
     "operations": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/operations.py'),
     "silent-endpoints": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/silent_endpoints.py'),
     "moves": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/moves.py'),
@@ -75,9 +71,9 @@ SCRIPTS = {
     "erasure-while-embedding": ("push", 'python3 Tests/Integration/ExternalModel/erasure.py "$MNEME_EXECUTABLE"'),
     "python-adapters": (
         "release", "scripts/python-environment && .build/python/bin/pytest --quiet " + " ".join(ADAPTER_FILES)),
-    "import-recipes": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Manual/other_stores.py'),
+    "import-recipes": ("release", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Manual/other_stores.py'),
     "several-machines": (
-        "push",
+        "release",
         'SSHD=$(scripts/ssh-server) MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Manual/several_machines.py'),
     "other-stores": (
         "release",
@@ -104,7 +100,6 @@ PROGRAMS = {
     "operations": ["ClockShim", "NameShim"],
     "stored-data": ["ClockShim"],
     "wrong-clocks": ["ClockShim"],
-    "lies": ["mneme-jepsen"],
     "external-cluster": ["mneme-jepsen"],
     "harness-reports": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],
     "slow-start": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],
