@@ -267,7 +267,16 @@ extension ApplyContext {
             try removeCopies(of: archivedID, last: memory, isErasing: true)
         }
         // The deletion stops federation peers from sending the memory back.
-        if try !hasTombstone(id) { try record(.deleted, id: id, other: last?.namespace, subject: last) }
+        if try !hasTombstone(id) {
+            if last == nil, let place, meta.has(.importKeepsErasures) {
+                // A purge leaves no last state, and a move takes along only the deletions that have a place.
+                var deletion = Change(number: 0, kind: .deleted, id: id, other: place.namespace)
+                deletion.place = place
+                try append(deletion)
+            } else {
+                try record(.deleted, id: id, other: last?.namespace, subject: last)
+            }
+        }
         try dropClaim(of: id)
         try removeCopies(of: id, last: last, isErasing: true)
         for number in try changeNumbers(of: id) { try dropText(ofChange: number) }

@@ -255,10 +255,14 @@ class Fleet(Home):
         self.backups.mkdir()
 
     def test_an_erased_id_stays_erased_after_a_move(self):
+        self.sandbox.run("remember", "This one is purged first", "-n", "us/purged")
         export = self.sandbox.run("export")
         (self.home / "export.json").write_text(export)
-        [id] = [row["id"] for row in json.loads(export)["memories"] if row["namespace"] == "us"]
-        self.sandbox.run("erase", id, "--yes")
+        ids = {row["namespace"]: row["id"] for row in json.loads(export)["memories"]}
+        self.shards[0].call("POST", "/api/v1/archive", {"ids": [ids["us/purged"]]})
+        self.shards[0].call("DELETE", "/api/v1/archive", {"namespace": "us/purged"})
+        for namespace in "us", "us/purged":
+            self.sandbox.run("erase", ids[namespace], "--yes")
         for shard in "s2", "s1":
             self.sandbox.run("fleet", "move", "us/**", f"--to={shard}", attempts=10)
             self.sandbox.run("import", "export.json", attempts=3)
