@@ -268,6 +268,16 @@ class Fleet(Home):
             self.sandbox.run("import", "export.json", attempts=3)
             self.assertEqual(len(self.contents()), 1)
 
+    def test_an_id_that_another_shard_has_erased_stays_out(self):
+        export = self.sandbox.run("export")
+        (self.home / "export.json").write_text(export)
+        [id] = [row["id"] for row in json.loads(export)["memories"] if row["namespace"] == "us"]
+        self.shards[0].call("PUT", f"/api/v1/memories/{id}", {"namespace": "canada"})
+        self.sandbox.run("erase", id, "--yes")
+        self.sandbox.run("fleet", "move", "us/**", "--to=s2", attempts=10)
+        self.sandbox.run("import", "export.json", attempts=3)
+        self.assertEqual(len(self.contents()), 1)
+
     def test_a_fleet_that_has_erased_no_records_takes_old_ones(self):
         record = {"op": "put", "space": ["de"], "key": "k", "value": 1}
         other = self.node()

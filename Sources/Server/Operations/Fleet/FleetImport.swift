@@ -22,7 +22,8 @@ extension MemoryOperations {
         let linkLists = [\ImportBatch.rows.links, \.rest.archivedLinks, \.rest.linkHistory]
         ids += linkLists.flatMap { given[keyPath: $0] }.flatMap { [$0.key.sourceID, $0.key.targetID] }
         let keepsDeletions = rule == .skip && !given.rows.memories.isEmpty
-        let parts = try await matches(of: Set(ids), onAllShards: keepsDeletions, caller)
+        let parts = try await matches(of: Set(ids), needsAllShards: keepsDeletions, caller)
+        batch.erasedOnShards = Set(parts.flatMap { $0.reply.erased ?? [] })
         let foreign = foreignHolders(in: parts)
         let deletions = keepsDeletions ? try foreignDeletions(in: parts) : [:]
         func problem(_ id: String) -> String? {
@@ -60,21 +61,18 @@ extension MemoryOperations {
         return batch
     }
 
-    /// Looks up ids regardless of visibility. The shards within the key's grants must answer.
-    /// - Parameter onAllShards: Whether all must answer, because even one that owns nothing remembers its deletions.
+    /// Looks up ids regardless of visibility, on all shards: even one that owns nothing remembers its removals.
+    /// - Parameter needsAllShards: Whether all must answer. Otherwise only those within the key's grants must.
     private func matches(
-        of ids: Set<String>, onAllShards: Bool, _ caller: Caller
+        of ids: Set<String>, needsAllShards: Bool, _ caller: Caller
     ) async throws(OperationError) -> [ShardPart<IDMatches>] {
         if ids.isEmpty { return [] }
         var sender = Caller.fleet
-        sender.allowMissingShards(partial: !onAllShards)
+        sender.allowMissingShards(partial: !needsAllShards)
         sender.waitMillisecondsMax = caller.waitMillisecondsMax
         let call = LocateCall(search: IDSearch(.known, ids.sorted()))
-        if onAllShards {
-            let calls = Dictionary(uniqueKeysWithValues: try fleetView.requireFleet().shards.map { ($0.name, call) })
-            return try await gather(sender) { (_) -> [String: LocateCall] in calls }
-        }
-        let parts = try await gather(call, within: .subtree(nil), sender)
+        let calls = Dictionary(uniqueKeysWithValues: try fleetView.requireFleet().shards.map { ($0.name, call) })
+        let parts = try await gather(sender) { (_) -> [String: LocateCall] in calls }
         let required = fleetView.owners(within: ShardReach(caller.granted(.write)), .fleet) ?? []
         if let silent = sender.routing.missingShards?.names.first(where: required.contains) {
             throw .unavailable(

@@ -49,6 +49,8 @@ public struct ImportBatch: Sendable {
     /// The memories that were left out because another shard has them, and the notes on rows of a fleet.
     var skipped = 0
     var notes: [String] = []
+    /// The ids that any shard of a fleet has erased. An erasure moves only with its memory's last namespace.
+    var erasedOnShards = Set<String>()
     /// The memories that the batch brings back, unless the conflict rule or a policy refuses them.
     var removed: [RemovedMemory] = []
     var rows = ImportCommand(at: "")

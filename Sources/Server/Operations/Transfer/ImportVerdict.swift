@@ -51,6 +51,7 @@ struct ImportJudge {
     mutating func verdict(on id: String, requestNamespace: String?) throws(StoreError) -> ImportVerdict {
         if try reader.memory(id: id) != nil { return .accepted }
         if try reader.isErased(id) { return .erased }
+        if batch.erasedOnShards.contains(id), try !reader.isArchived(id) { return .erased }
         let isInArchive = try reader.isArchivedOnRequest(id)
         if try reader.isDeletedOrErased(id) { return .deleted(isInArchive: isInArchive) }
         if isInArchive { return .archived }

@@ -39,6 +39,8 @@ public struct IDMatches: Codable, Sendable {
     public var updatedAt: [String: String]?
     /// For `known`: the ids among `present` and `former` that were deleted or erased here.
     public var deleted: [String]?
+    /// For `known`: the ids that were erased here.
+    public var erased: [String]?
     /// For `erasable`: whether a request to store has the memory's text.
     public var isInRequest: Bool?
     /// For `erasable`: whether a stored outcome has it.
@@ -70,6 +72,8 @@ extension StoreReader {
             for id in matches.present { matches.updatedAt?[id] = try memory(id: id)?.updatedAt }
             matches.deleted = []
             for id in matches.present + matches.former where try isDeleted(id) { matches.deleted?.append(id) }
+            matches.erased = []
+            for id in search.ids where try isErased(id) { matches.erased?.append(id) }
         } else if search.kind == .erasable, let id = search.ids.first {
             matches.isInRequest = try !requestIDs(storing: id).isEmpty
             if let fleet, matches.present.isEmpty { matches.isInOutcome = try database.hasOutcome(quoting: id, fleet) }
