@@ -38,6 +38,8 @@ package struct MineSummary {
     var replaced = 0
     /// When each namespace was erased, if messages from before that were left out of it.
     var erasedNamespaces: [String: Instant] = [:]
+    /// The paths of the notes that are new in an erased namespace, and whose files are newer than its erasure.
+    var notesAfterErasure: [String] = []
     /// The memories of a dry run.
     package var planned: [JSONValue] = []
     /// The files that hold no conversation.
@@ -125,6 +127,9 @@ package struct MineSummary {
         lines += list(
             "Notes that \(isDryRun ? "would replace" : "replaced") a different text from another checkout",
             otherCheckouts, "\(keeper); to keep both current, give each checkout its own -n")
+        lines += list(
+            "Notes that are new since their namespace was erased", notesAfterErasure,
+            "if one is a copy of an erased note, as in a fresh clone, erase it again and delete its file")
         return lines + ignoredLines
     }
 

@@ -185,8 +185,10 @@ class Mining(Store):
         self.said("erase", "--namespace=house", "--yes")
         time.sleep(0.05)
         self.write("notes/lift.md", "two lifts work")
-        for _ in range(2):
-            self.assertIn("house was erased", self.said("mine", "notes", "-n", "house"))
+        for is_first in True, False:
+            said = self.said("mine", "notes", "-n", "house")
+            self.assertIn("house was erased", said)
+            self.assertEqual("lift.md" in said, is_first, said)
             self.assertEqual(self.contents(), ["two lifts work"])
         self.assert_in_no_file(SECRET)
 

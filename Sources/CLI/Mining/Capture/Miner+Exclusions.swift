@@ -49,11 +49,14 @@ extension Miner {
         guard let note = conversation.note, let status = Files.status(note.location) else { return false }
         let changed = Instant(seconds: Int64(status.st_mtim.tv_sec), nanoseconds: Int64(status.st_mtim.tv_nsec))
         if let mined = namespace.erased.time(of: conversation), changed <= mined { return true }
-        guard let erased = namespace.erasedAt, changed <= erased, namespace.memories(of: conversation).isEmpty else {
-            return false
+        guard let erased = namespace.erasedAt, namespace.memories(of: conversation).isEmpty else { return false }
+        if changed <= erased {
+            summary.erasedNamespaces[namespace.name] = erased
+            return true
         }
-        summary.erasedNamespaces[namespace.name] = erased
-        return true
+        // Only a hash could tell a copy from a new note, and it would confirm guesses at the erased text.
+        summary.notesAfterErasure.append(note.path)
+        return false
     }
 
     /// Returns the keys of the pieces that the namespace lacks, although this machine may have captured them before.
