@@ -274,6 +274,17 @@ struct MeshCheckerTests {
         #expect(run.result.hasViolation("not the last value written"))
     }
 
+    @Test(arguments: all) func `only a Mneme store archives an edit that lost`(store: String) {
+        var run = Run()
+        run.change("cluster", "write", "memory s1", to: "shared = 1 [1]", .unknown)
+        run.change("single", "write", "memory s1", to: "shared = 2 [2]")
+        run.setEverywhere("memory s1", "shared = 2 [2]")
+        run.stores[store]?["memory s1"] = "shared = 2 [2] and archived"
+        #expect(run.result.validity == (MeshChecker.mnemeStores.contains(store) ? .valid : .invalid))
+        run.stores[store]?["memory s1"] = "archived"
+        #expect(run.result.hasViolation("memory s1 differs between stores"))
+    }
+
     @Test func `refused changes, phantom facts and differing columns are detected`() {
         var run = Run()
         run.change("cluster", "store", "memory t1", to: "a = 1 [1]")

@@ -26,6 +26,7 @@ import JSON
 ///    archives the memory again in that store.
 /// 8. **v0.6.3 cannot rename, so Mneme deletes its row and sends the new one.** An archiving that another v0.6.3 node
 ///    pushes in between finds nothing, and the memory stays live in that store.
+/// 9. **A Mneme store archives an edit that loses to a concurrent one.** Only a store that held it has that copy.
 ///
 /// Any other difference is a violation, as is a fact that its origin store lost or that no client created. A store is
 /// never required to reflect a change whose outcome is unknown to the client.
@@ -267,7 +268,9 @@ private struct MeshSubject {
             change.outcome != .fail && !done.contains { $0.call.invoked > change.call.completed }
         }
         let expected = last.map(\.value)
-        let found = stores.sorted { $0.key < $1.key }.map { (store: $0.key, value: $0.value[fact]) }
+        let found = stores.sorted { $0.key < $1.key }.map { store, facts in
+            (store: store, value: isLegacy(store) ? facts[fact] : facts[fact]?.replacing(Self.andArchived, with: ""))
+        }
         let isPossible = found.allSatisfy { found in
             expected.contains(found.value) || done.isEmpty && found.value == nil
         }
