@@ -45,16 +45,17 @@ extension Run {
             }
             if (sent.arrayValue ?? [sent]).contains(where: { $0["content"] == row.fields["content"] }) { continue }
             var chain = Set(earlier.filter { $0.value == current }.keys).union([current])
-            chain.formUnion(archivedCorrections(of: chain, in: change.before))
+            chain.formUnion(unlistedCorrections(of: chain, in: change.before))
             if Exemptions.restoresReplacedText(change, chain: chain) { continue }
             throw Violation("6: \(change.name) makes a replaced text current", row.fields.text)
         }
     }
 
-    /// Returns the archived and expired memories that supersede one of these. A chain passes over them.
-    private func archivedCorrections(of ids: Set<String>, in contents: Contents) -> Set<String> {
+    /// Returns the archived memories and placeholders that supersede one of these. `replacements` passes over them.
+    private func unlistedCorrections(of ids: Set<String>, in contents: Contents) -> Set<String> {
         let links = transitions.flatMap(\.after.links).filter { $0.relation == "supersedes" && ids.contains($0.target) }
-        return Set(links.map(\.source)).intersection(contents.archived.map(\.id))
+        let unlisted = contents.archived + contents.memories.filter(\.markers.isEmpty)
+        return Set(links.map(\.source)).intersection(unlisted.map(\.id))
     }
 
     private func replacements(in contents: Contents) async throws -> [String: String] {
