@@ -117,7 +117,8 @@ import Testing
         try await node.expect(503, "POST import", file)
         fleet.start("s2")
         try await erase(id)
-        expectSame(try await node.expect(200, "POST import", file)["created"], 1)
+        let afterErasure = try await node.expect(200, "POST import", file)
+        #expect(afterErasure["created"] == 0 && afterErasure["skipped"] == 1 && afterErasure["errors"] == [])
     }
 
     @Test func `an erasure covers every shard that has the id, and waits for their files`() async throws {

@@ -46,7 +46,7 @@ enum FleetDifferences {
         case "link", "consolidate", "move", "copy", "records", "revert": return spansShards
         case "policy": return spansShards || error.contains("spans the shards")
         case "import":
-            return spansShards || error.contains("change or erase it there") || error.contains("it is on the shard")
+            return spansShards || error.contains("or its history; change it") || error.contains("it is on the shard")
                 || error.contains("it was deleted on the shard")
         case "listContradictions": return answer.document["shards"] != nil
         case "listChanged": return error.contains("a fleet does not sync")

@@ -27,7 +27,9 @@ extension MemoryOperations {
         let foreign = foreignHolders(in: parts)
         let deletions = keepsDeletions ? try foreignDeletions(in: parts) : [:]
         func problem(_ id: String) -> String? {
-            foreign[id].map { "the shard \($0.shard) has memory \(id) or its history; change or erase it there" }
+            foreign[id].map {
+                "the shard \($0.shard) has memory \(id) or its history; change it there, or import it without its id"
+            }
         }
         batch.rows.memories = given.rows.memories.filter { row in
             let id = row.memory.id
