@@ -118,7 +118,9 @@ import Testing
         fleet.start("s2")
         try await erase(id)
         let afterErasure = try await node.expect(200, "POST import", file)
-        #expect(afterErasure["created"] == 0 && afterErasure["skipped"] == 1 && afterErasure["errors"] == [])
+        expectSame(afterErasure["created"], 0)
+        expectSame(afterErasure["skipped"], 1)
+        expectSame(afterErasure["errors"], [])
     }
 
     @Test func `an erasure covers every shard that has the id, and waits for their files`() async throws {
