@@ -7,9 +7,10 @@ import Testing
     /// - Parameters:
     ///   - down: The nodes that serve nothing from second 5 on.
     ///   - alarm: The seconds in which all nodes report `state`, and those in `unready` are not ready.
+    ///   - pause: The seconds at which the fault ends and begins again.
     private func history(
         down: [String] = [], alarm: Range<Int> = 13..<30, state: String = "healthy", unready: [String] = [],
-        elections: Int = 0, failures: [JSONValue] = []
+        elections: Int = 0, failures: [JSONValue] = [], pause: (from: Int, to: Int)? = nil
     ) throws -> ServiceHistory {
         var events: [Event] = []
         func add(_ function: String, _ second: Int, _ value: JSONValue) {
@@ -19,6 +20,8 @@ import Testing
         }
         add("slow-disks", 0, ["phase": "start"])
         for second in 0..<30 {
+            if second == pause?.from { add("end-slow-disks", second, ["phase": "stop"]) }
+            if second == pause?.to { add("slow-disks", second, ["phase": "start"]) }
             for node in ["n1", "n2"] {
                 let isServed = second < 5 || !down.contains(node)
                 let began = JSONValue.integer(Int64(second) * 1_000_000_000)
@@ -51,6 +54,16 @@ import Testing
         #expect(try HealthChecker.check(history(down: ["n2"], unready: ["n2"])).validity == .invalid)
         let late = try history(down: both, alarm: 20..<30, state: "unavailable", unready: both)
         #expect(HealthChecker.check(late).validity == .invalid)
+    }
+
+    @Test func `a fault that follows another at once is a new outage`() throws {
+        func validity(alarmFrom second: Int, pause: (Int, Int)) throws -> CheckResult.Validity {
+            let run = try history(down: ["n2"], alarm: second..<30, state: "degraded", unready: ["n2"], pause: pause)
+            return HealthChecker.check(run).validity
+        }
+        #expect(try validity(alarmFrom: 20, pause: (12, 12)) == .valid)
+        #expect(try validity(alarmFrom: 26, pause: (12, 12)) == .invalid)
+        #expect(try validity(alarmFrom: 20, pause: (12, 14)) == .invalid)
     }
 
     @Test func `a lasting false alarm fails, and a short one does not`() throws {

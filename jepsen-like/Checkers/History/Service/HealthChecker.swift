@@ -40,6 +40,7 @@ public enum HealthChecker {
     /// A node that is recovering may be well again a moment before its client notices.
     private static func isDown(_ node: String, at time: Double, _ history: ServiceHistory) -> Bool {
         let period = (time - detectionSeconds)...(time + 1)
+        if history.immediateStarts.contains(where: period.contains) { return false }
         return isObserved(node, throughout: period, history) && history.successes(of: node, in: period).isEmpty
     }
 

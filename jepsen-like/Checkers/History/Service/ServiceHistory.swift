@@ -36,12 +36,16 @@ public struct ServiceHistory: Sendable {
     public private(set) var probes: [Probe] = []
     public private(set) var reports: [Report] = []
     private(set) var faults: [Fault] = []
+    /// When a fault began so soon after the last one that the probes may have missed a recovery between them.
+    private(set) var immediateStarts: [Double] = []
+    private static let visibleRecoverySeconds = 1.0
 
     public var nodes: [String] { Set(probes.map(\.node)).sorted() }
 
     /// Returns nil if the history has no probes.
     public init?(_ events: [Event]) {
         var faultStart = 0.0
+        var faultEnd = -Double.infinity
         for (position, event) in events.enumerated() where event.process == Event.nemesis {
             let value = event.value
             let now = Double(event.nanoseconds) / 1e9
@@ -57,7 +61,10 @@ public struct ServiceHistory: Sendable {
                         term: value["term"]?.integerValue ?? 0, position: position))
             } else if value["phase"] == "start" {
                 faultStart = now
-            } else if value["phase"] == "stop", let serving = value["detail"]?["serving"] {
+                if now - faultEnd < Self.visibleRecoverySeconds { immediateStarts.append(now) }
+            } else if value["phase"] == "stop" {
+                faultEnd = now
+                guard let serving = value["detail"]?["serving"] else { continue }
                 faults.append(
                     Fault(
                         kind: value["kind"]?.stringValue ?? "", time: min(faultStart, now)...now,
